@@ -5,14 +5,13 @@
 
 use std::process::ExitCode;
 
-use admin::SETTINGS_TAG;
 use clap::{Args, Command, Subcommand};
 use client::ClientError;
 use commands::{Column, Common, Failure, Outcome, Session, col, escape};
 use config::listeners::host_and_port;
 use model::Uuid;
-use protocol::Bytes;
 use protocol::messages::describe_acls::{DescribeAclsRequest, DescribeAclsResource};
+use protocol::tags;
 use security::Principal;
 use security::acl::{
     AccessRequest, Acl, AclIndex, Authorizer, CLUSTER_NAME, HostPattern, Operation, PatternType, Permission,
@@ -104,13 +103,14 @@ pub(super) fn with_check(command: Command) -> Command {
 async fn check(session: &Session, args: &CheckArgs) -> Result<Outcome, Failure> {
     // The tag asks for the other settings that affect authorization.
     let mut request = DescribeAclsRequest::all();
-    request.unknown_tags.push(SETTINGS_TAG, Bytes::new());
+    request.unknown_tags.mark(tags::AUTHORIZER_SETTINGS);
     let response = session.cluster.send_any(&request).await?;
     ClientError::check(response.error_code, response.error_message.as_deref(), || "ACLs".to_owned())?;
-    let settings = response.unknown_tags.get(SETTINGS_TAG).and_then(|settings| settings.split_first());
-    let (allows_everyone, super_users) = settings.map_or((0, &[][..]), |(first, rest)| (*first, rest));
-    let super_users = String::from_utf8_lossy(super_users);
-    let authorizer = Authorizer::new(&super_users, allows_everyone != 0)
+    let has_settings = response.unknown_tags.has(tags::AUTHORIZER_SETTINGS);
+    let (allows_everyone, super_users) =
+        response.unknown_tags.read(tags::AUTHORIZER_SETTINGS).unwrap_or_default();
+    let super_users = String::from_utf8_lossy(&super_users);
+    let authorizer = Authorizer::new(&super_users, allows_everyone)
         .map_err(|error| Failure::new("INVALID", error.to_string()))?;
     let mut acls = AclIndex::default();
     let all = response.resources.iter().flat_map(acls_of);
@@ -133,7 +133,7 @@ async fn check(session: &Session, args: &CheckArgs) -> Result<Outcome, Failure> 
         ),
     };
     let mut lines = vec![format!("{}: {reason}", if decision.is_allowed { "allowed" } else { "denied" })];
-    if settings.is_none() {
+    if !has_settings {
         lines.push("The broker does not reveal whether the principal is in super.users.".to_owned());
     }
     let remedy = (!decision.is_allowed).then(|| {
@@ -146,7 +146,7 @@ async fn check(session: &Session, args: &CheckArgs) -> Result<Outcome, Failure> 
         "allowed": decision.is_allowed,
         "reason": reason,
         "remedy": remedy,
-        "super_users_known": settings.is_some(),
+        "super_users_known": has_settings,
     });
     let text = lines.iter().chain(&remedy).map(|line| format!("{}\n", escape(line))).collect();
     Ok(Outcome::table(COLUMNS, vec![item]).text(text).unhealthy_if(!decision.is_allowed))

@@ -16,6 +16,7 @@ pub mod log_dirs;
 pub mod mirrors;
 pub mod offsets;
 pub mod partitions;
+pub mod private;
 pub mod quorum;
 pub mod quotas;
 pub mod shares;

@@ -4,20 +4,16 @@ use model::{BrokerId, ErrorCode, LeaderEpoch, Uuid};
 use protocol::messages::metadata::{
     MetadataRequest, MetadataRequestTopic, MetadataResponse, MetadataResponsePartition, MetadataResponseTopic,
 };
-use protocol::{Bytes, Str, UnknownTags};
-
-/// Tagged field of ApiVersions and Metadata, always empty. A broker that is cut off from the active controller repeats it.
-const CUT_OFF_TAG: u32 = 20_010;
+use protocol::tags;
+use protocol::{Str, UnknownTags};
 
 /// Returns the tagged fields of a request that asks whether the broker is cut off.
 pub(crate) fn cut_off_query() -> UnknownTags {
-    let mut tags = UnknownTags::default();
-    tags.push(CUT_OFF_TAG, Bytes::new());
-    tags
+    UnknownTags::of(tags::CUT_OFF, &())
 }
 
 pub(crate) fn is_cut_off(response_tags: &UnknownTags) -> bool {
-    response_tags.get(CUT_OFF_TAG).is_some()
+    response_tags.has(tags::CUT_OFF)
 }
 
 /// The topics to request metadata for.

@@ -1,16 +1,12 @@
 //! Ottla's private API for maintenance, decommission and self-balancing. A broker forwards it to the active controller.
 //!
-//! It is not listed in ApiVersions, and Apache Kafka and older Ottla nodes close the connection when they receive it. So
-//! a client first sends ApiVersions with [`ask_for_support`], which those ignore, and checks [`is_supported`].
-//!
 //! Every operation can be repeated safely. It applies to all of the request's nodes or, after an error, to none.
 
-use bytes::Bytes;
 use protocol_derive::Wire;
 
 use crate::messages::alter_partition_reassignments::AlterPartitionReassignmentsRequest;
-use crate::messages::api_versions::{ApiVersionsRequest, ApiVersionsResponse};
 use crate::request::Request;
+use crate::tags;
 use crate::wire::{Str, UnknownTags};
 
 /// The API key of [`BalancingRequest`], far above the keys that Kafka uses.
@@ -23,10 +19,6 @@ pub const DEFAULT_THROTTLE: i64 = -1;
 pub const NO_THROTTLE: i64 = i64::MAX;
 /// Maximum length of [`BalancingResponse::moves`] and of [`BalancingResponse::planned`].
 pub const LISTED_MOVES_MAX: usize = 1000;
-/// Tagged field of ApiVersions, from version 3. It is empty in the request and in the response.
-const SUPPORT_TAG: u32 = 20_004;
-/// Tagged field of AlterPartitionReassignments: the throttle, as a big-endian 64-bit number.
-const THROTTLE_TAG: u32 = 20_000;
 
 /// The values of [`BalancingRequest::operation`].
 pub mod operation {
@@ -172,48 +164,22 @@ impl Request for BalancingRequest {
     type Response = BalancingResponse;
 }
 
-/// Makes a request of version 3 or later ask whether the node serves the API. Call it after adding any other tagged field.
-pub fn ask_for_support(request: &mut ApiVersionsRequest) {
-    request.unknown_tags.push(SUPPORT_TAG, Bytes::new());
-}
-
-/// Marks a node's response as serving the API, if the request asked. Call it after adding any other tagged field.
-pub fn announce_support(request: &ApiVersionsRequest, response: &mut ApiVersionsResponse) {
-    if request.unknown_tags.get(SUPPORT_TAG).is_some() {
-        response.unknown_tags.push(SUPPORT_TAG, Bytes::new());
-    }
-}
-
-/// Returns whether the node serves the API, from its response to a request that went through [`ask_for_support`].
-pub fn is_supported(response: &ApiVersionsResponse) -> bool {
-    response.unknown_tags.get(SUPPORT_TAG).is_some()
-}
+crate::feature_level::deprecated_handshake!(BALANCING_SUPPORT);
 
 /// Limits the rate at which the request's new replicas are copied: a positive number or [`DEFAULT_THROTTLE`]. The limit is part
 /// of each reassignment and ends with it. A controller that does not serve [`BalancingRequest`] ignores it.
 pub fn set_throttle(request: &mut AlterPartitionReassignmentsRequest, bytes_per_second: i64) {
-    request.unknown_tags.push(THROTTLE_TAG, Bytes::copy_from_slice(&bytes_per_second.to_be_bytes()));
+    request.unknown_tags.set(tags::THROTTLE, &bytes_per_second);
 }
 
 /// Returns the value of [`set_throttle`], or [`NO_THROTTLE`] if the request has none.
 pub fn throttle(request: &AlterPartitionReassignmentsRequest) -> i64 {
-    let field = request.unknown_tags.get(THROTTLE_TAG).and_then(|field| field.first_chunk());
-    field.map_or(NO_THROTTLE, |bytes| i64::from_be_bytes(*bytes))
+    request.unknown_tags.read(tags::THROTTLE).unwrap_or(NO_THROTTLE)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn support_is_announced_only_to_a_client_that_asks() {
-        let (mut request, mut response) = (ApiVersionsRequest::default(), ApiVersionsResponse::default());
-        announce_support(&request, &mut response);
-        assert!(!is_supported(&response));
-        ask_for_support(&mut request);
-        announce_support(&request, &mut response);
-        assert!(is_supported(&response));
-    }
 
     #[test]
     fn reassignment_is_unthrottled_unless_it_asks() {

@@ -7,12 +7,12 @@ use protocol_derive::Wire;
 
 use crate::wire::{Str, UnknownTags};
 
-/// Empty tag of a Fetch request for one partition: a broker wants committed records from a replica in any role.
-pub const COPY_TAG: u32 = 20_002;
-/// Tag of DescribeLogDirs: a topic's name in the request, and the broker's [`DamagedRanges`] of it in the response.
-pub const LIST_TAG: u32 = 20_001;
-/// Tag of AlterReplicaLogDirs that holds [`DamagedRanges`]: those to skip in the request, and their new states in the response.
-pub const SKIP_TAG: u32 = 20_000;
+#[deprecated(since = "0.2.0", note = "use `tags::COPY`")]
+pub const COPY_TAG: u32 = crate::tags::COPY.number;
+#[deprecated(since = "0.2.0", note = "use `tags::DAMAGED_RANGES`")]
+pub const LIST_TAG: u32 = crate::tags::DAMAGED_RANGES.number;
+#[deprecated(since = "0.2.0", note = "use `tags::SKIP_DAMAGED`")]
+pub const SKIP_TAG: u32 = crate::tags::SKIP_DAMAGED.number;
 /// Maximum length of [`DamagedRanges::ranges`].
 pub const RANGES_MAX: usize = 1000;
 

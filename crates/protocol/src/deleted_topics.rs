@@ -1,6 +1,6 @@
-//! Ottla's tagged fields of CreateTopics, which list and restore deleted topics.
+//! Ottla's tagged fields of CreateTopics, which list and undelete deleted topics.
 //!
-//! A restore request asks for 0 partitions, so a broker that does not know the tag rejects the request
+//! An undelete request asks for 0 partitions, so a broker that does not know the tag rejects the request
 //! instead of creating a new topic.
 
 use model::Uuid;
@@ -8,11 +8,10 @@ use protocol_derive::Wire;
 
 use crate::wire::{Str, UnknownTags};
 
-/// Tag that lists restorable topics. It is empty in the request, which names no topics, and holds
-/// [`DeletedTopics`] in the response.
-pub const LIST_TAG: u32 = 20_000;
-/// Tag on a topic in the request: the 16-byte ID of the deleted topic to restore.
-pub const DELETED_ID_TAG: u32 = 20_001;
+#[deprecated(since = "0.2.0", note = "use `tags::DELETED_TOPICS`")]
+pub const LIST_TAG: u32 = crate::tags::DELETED_TOPICS.number;
+#[deprecated(since = "0.2.0", note = "use `tags::UNDELETE`")]
+pub const DELETED_ID_TAG: u32 = crate::tags::UNDELETE.number;
 
 #[derive(Wire, Clone, Debug, PartialEq)]
 #[kafka(versions = "0", flexible = "0+")]
@@ -30,7 +29,7 @@ pub struct DeletedTopic {
     pub topic_id: Uuid,
     #[kafka(versions = "0+")]
     pub partitions: i32,
-    /// Time left in which the topic can be restored.
+    /// Time left in which the topic can be undeleted.
     #[kafka(versions = "0+")]
     pub left_ms: i64,
     pub unknown_tags: UnknownTags,

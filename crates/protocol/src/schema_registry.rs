@@ -1,8 +1,7 @@
 //! Ottla's private API for its schema registry: one HTTP-like call in a Kafka frame, on a broker listener.
 //!
 //! Ottla's tools use it with the principal of their connection, and brokers use it to forward changes to the leader of
-//! `_schemas-0`. It is not listed in ApiVersions, and any other broker closes the connection when it receives it. So a
-//! client first sends ApiVersions with [`ask_for_support`], which other brokers ignore, and reads [`Support::of`].
+//! `_schemas-0`.
 
 use bytes::Bytes;
 use model::Uuid;
@@ -10,14 +9,13 @@ use protocol_derive::Wire;
 
 use crate::messages::api_versions::{ApiVersionsRequest, ApiVersionsResponse};
 use crate::request::Request;
+use crate::tags;
 use crate::wire::{Str, UnknownTags};
 
 /// The API key of [`SchemaRegistryRequest`], far above the keys that Kafka uses.
 pub const SCHEMA_REGISTRY_API_KEY: i16 = 20_001;
 /// The only version of the API. It grows by tagged fields.
 pub const VERSION: i16 = 0;
-/// Tagged field of ApiVersions, from version 3. It is empty in the request, and one byte in the response.
-const SUPPORT_TAG: u32 = 20_002;
 
 #[derive(Wire, Clone, Debug, PartialEq)]
 #[kafka(api_key = 20001, versions = "0", flexible = "0+")]
@@ -96,29 +94,24 @@ pub enum Support {
 impl Support {
     /// Reads the response to a request that went through [`ask_for_support`].
     pub fn of(response: &ApiVersionsResponse) -> Self {
-        match response.unknown_tags.get(SUPPORT_TAG).and_then(|value| value.first()) {
+        match response.unknown_tags.read(tags::REGISTRY_SUPPORT) {
             None => Self::Absent,
-            Some(0) => Self::BrokersOnly,
-            Some(_) => Self::Clients,
+            Some(false) => Self::BrokersOnly,
+            Some(true) => Self::Clients,
         }
     }
 
     /// Adds this value to a broker's response, if the request asked for it.
     pub fn announce(self, request: &ApiVersionsRequest, response: &mut ApiVersionsResponse) {
-        let value: &'static [u8] = match self {
-            Self::Absent => return,
-            Self::BrokersOnly => &[0],
-            Self::Clients => &[1],
-        };
-        if request.unknown_tags.get(SUPPORT_TAG).is_some() {
-            response.unknown_tags.push(SUPPORT_TAG, Bytes::from_static(value));
+        if self != Self::Absent && request.unknown_tags.has(tags::REGISTRY_SUPPORT) {
+            response.unknown_tags.set(tags::REGISTRY_SUPPORT, &(self == Self::Clients));
         }
     }
 }
 
-/// Makes a request of version 3 or later ask for the broker's [`Support`]. Call it after adding any other tagged field.
+/// Makes a request of version 3 or later ask for the broker's [`Support`].
 pub fn ask_for_support(request: &mut ApiVersionsRequest) {
-    request.unknown_tags.push(SUPPORT_TAG, Bytes::new());
+    request.unknown_tags.mark(tags::REGISTRY_SUPPORT);
 }
 
 #[cfg(test)]

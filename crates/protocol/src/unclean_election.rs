@@ -7,11 +7,10 @@ use protocol_derive::Wire;
 
 use crate::wire::{Str, UnknownTags};
 
-/// Tag of BrokerHeartbeat that holds [`LogEnds`]. The response lists the logs that the controller needs, and a later request
-/// reports their ends. Every request of a broker that can report has the tag.
-pub const LOG_ENDS_TAG: u32 = 20_020;
-/// Tag of ElectLeaders that holds [`ElectionPreviews`]. The request sets only the topic and index of each partition.
-pub const PREVIEW_TAG: u32 = 20_000;
+#[deprecated(since = "0.2.0", note = "use `tags::LOG_ENDS`")]
+pub const LOG_ENDS_TAG: u32 = crate::tags::LOG_ENDS.number;
+#[deprecated(since = "0.2.0", note = "use `tags::ELECTION_PREVIEWS`")]
+pub const PREVIEW_TAG: u32 = crate::tags::ELECTION_PREVIEWS.number;
 /// Maximum length of [`LogEnds::logs`] and of [`ElectionPreviews::partitions`].
 pub const PARTITIONS_MAX: usize = 1000;
 

@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use model::{Compression, Uuid};
-use protocol::deleted_topics::DELETED_ID_TAG;
+use protocol::tags;
 use testkit::requests;
 use tests::cluster::Cluster;
 use tests::proxy::Link;
@@ -112,7 +112,7 @@ impl Lagging {
 
     fn restore(&self, topic_id: Uuid) {
         let mut topic = requests::topic("orders", 0, -1);
-        topic.unknown_tags.push(DELETED_ID_TAG, Bytes::copy_from_slice(&topic_id.0));
+        topic.unknown_tags.set(tags::UNDELETE, &topic_id);
         self.cluster.submit_topic(self.leader, topic);
         until("the restored topic has its leader", || {
             self.cluster.partitions(self.leader, "orders").iter().any(|it| it.leader_id == self.leader)

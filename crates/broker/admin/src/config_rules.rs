@@ -192,7 +192,9 @@ mod tests {
     fn is_durable(own: &str, reported: Option<i64>, dynamic: &[(i8, &str, &str)]) -> bool {
         let broker_key = keys::LOG_FLUSH_INTERVAL_MESSAGES.name();
         let mut registration = RegisterBrokerRecord { broker_id: 2, ..Default::default() };
-        metadata::write_flush_messages(&mut registration.unknown_tags, reported);
+        if let Some(flush_messages) = reported {
+            registration.unknown_tags.set(protocol::tags::FLUSH_MESSAGES, &flush_messages);
+        }
         let topic = TopicRecord { name: "t".into(), topic_id: model::Uuid([7; 16]), ..Default::default() };
         let mut records = vec![registration.into(), topic.into()];
         for &(resource_type, resource, value) in dynamic {

@@ -15,8 +15,6 @@ use node::context::ServiceContext;
 use node::service::Service;
 use share::Share;
 
-pub use handlers::describe_acls::SETTINGS_TAG;
-
 type Context = ServiceContext<Admin>;
 
 #[derive(Debug)]

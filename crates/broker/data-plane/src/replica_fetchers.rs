@@ -23,13 +23,6 @@ use supervisor::{Task, spawn_restarting};
 
 use endpoint::{FetchSettings, PeerEndpoint};
 
-/// Tagged field of a partition in a follower's fetch: the end of its fsynced log, as an INT64.
-pub(crate) const DURABLE_END_TAG: u32 = 20_001;
-/// Tagged field of a fetch request and its response. Empty: the follower would send reports of its durable ends during this fetch, and the
-/// leader takes them. Otherwise the request is such a report, with [`REPORT_ENTRY_LEN`] bytes per partition.
-pub(crate) const REPORT_TAG: u32 = 20_003;
-/// The topic id, the partition as an INT32, and its durable end as an INT64.
-pub(crate) const REPORT_ENTRY_LEN: usize = 28;
 /// Consecutive failed pings after which the health checks report a leader as unreachable.
 const FAILED_PINGS_MAX: usize = 2;
 

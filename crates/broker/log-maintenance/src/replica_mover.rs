@@ -123,7 +123,7 @@ impl ReplicaMover {
                 }
                 Ok(false) => continue,
                 Err(_) if !self.node.log_manager.is_moving(&future) => continue,
-                // The disk may respond again, and a restored topic's files may be found.
+                // The disk may respond again, and an undeleted topic's files may be found.
                 Err(
                     PartitionError::Hung
                     | PartitionError::LogManager(

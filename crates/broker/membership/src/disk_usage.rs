@@ -12,7 +12,6 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use bytes::{BufMut as _, Bytes, BytesMut};
 use config::keys;
 use model::{BrokerId, ErrorCode, Uuid};
 use network::file_work;
@@ -20,20 +19,19 @@ use node::Node;
 use node::controller_channel::REQUEST_TIMEOUT;
 use parking_lot::Mutex;
 use protocol::balancing::{BalancingRequest, VERSION, operation};
+use protocol::tags;
 use replication::{LogSize, Partition};
 use tokio::sync::Notify;
 use tokio::time::Instant;
 
-/// Empty tagged field of a BrokerHeartbeat response: the controller wants a report.
-pub(crate) const USAGE_WANTED_TAG: u32 = 20_003;
-/// Tagged field of a Balancing request: the broker's capacity, then the topic id, partition and size of each replica.
-pub const REPORT_TAG: u32 = 20_000;
-const REPLICA_LEN: usize = 16 + 4 + 8;
 /// Time that a broker gets to measure, after its next heartbeat.
 const MEASURE_TIMEOUT: Duration = Duration::from_secs(3);
 /// A plan waits no longer for reports, whatever the heartbeat interval.
 const WAIT_MAX: Duration = Duration::from_secs(10);
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
+
+/// A broker's capacity in bytes, and the size of each of its replicas.
+pub type Usage = (u64, Vec<((Uuid, i32), u64)>);
 
 /// Both sides of the exchange: the controller's reports, and the broker's task that sends its own.
 #[derive(Debug)]
@@ -47,8 +45,8 @@ pub struct DiskUsage {
 struct Report {
     requested_at: Instant,
     is_pending: bool,
-    /// The newest report; empty before the first.
-    content: Bytes,
+    /// The newest report.
+    content: Option<Arc<Usage>>,
 }
 
 /// The merged reports. Brokers of an older release are missing.
@@ -66,7 +64,7 @@ impl DiskUsage {
     }
 
     /// Asks the active brokers that were not asked within `age_max`, waits briefly for them, and returns the reports of all brokers.
-    pub async fn collect(&self, age_max: Duration) -> Vec<(BrokerId, Bytes)> {
+    pub async fn collect(&self, age_max: Duration) -> Vec<(BrokerId, Arc<Usage>)> {
         self.request_reports(age_max);
         let interval_ms = self.node.config.get_int(keys::BROKER_HEARTBEAT_INTERVAL_MS).unsigned_abs();
         let timeout = (Duration::from_millis(interval_ms.into()) + MEASURE_TIMEOUT).min(WAIT_MAX);
@@ -81,7 +79,7 @@ impl DiskUsage {
         while is_waiting() && Instant::now() < deadline {
             tokio::time::sleep(POLL_INTERVAL).await;
         }
-        self.reports.lock().iter().map(|(id, report)| (*id, report.content.clone())).collect()
+        self.reports.lock().iter().filter_map(|(id, report)| Some((*id, report.content.clone()?))).collect()
     }
 
     fn request_reports(&self, age_max: Duration) {
@@ -91,7 +89,7 @@ impl DiskUsage {
         for broker in image.brokers().filter(|broker| broker.is_active()) {
             let known = reports.get(&broker.id);
             if known.is_none_or(|report| report.requested_at.elapsed() >= age_max) {
-                let content = known.map(|report| report.content.clone()).unwrap_or_default();
+                let content = known.and_then(|report| report.content.clone());
                 reports.insert(broker.id, Report { requested_at: Instant::now(), is_pending: true, content });
             }
         }
@@ -99,7 +97,7 @@ impl DiskUsage {
 
     /// Returns the number of brokers whose usage is known.
     pub fn reported_count(&self) -> usize {
-        self.reports.lock().values().filter(|report| !report.content.is_empty()).count()
+        self.reports.lock().values().filter(|report| report.content.is_some()).count()
     }
 
     pub(crate) fn is_wanted(&self, id: BrokerId) -> bool {
@@ -107,9 +105,9 @@ impl DiskUsage {
     }
 
     /// Stores a broker's report, if one was requested.
-    pub fn record(&self, id: BrokerId, content: Bytes) {
+    pub fn record(&self, id: BrokerId, content: Usage) {
         if let Some(report) = self.reports.lock().get_mut(&id) {
-            (report.is_pending, report.content) = (false, content);
+            (report.is_pending, report.content) = (false, Some(Arc::new(content)));
         }
     }
 
@@ -138,7 +136,7 @@ impl DiskUsage {
                 node_ids: vec![self.node.node_id.0],
                 ..BalancingRequest::default()
             };
-            request.unknown_tags.push(REPORT_TAG, content);
+            request.unknown_tags.set(tags::DISK_USAGE, &content);
             let sent = self.node.controller_channel.send(REQUEST_TIMEOUT, VERSION, &request).await;
             match sent.map_or_else(|error| error.code, |response| ErrorCode::from_code(response.error_code)) {
                 ErrorCode::None | ErrorCode::NotController => {}
@@ -149,7 +147,7 @@ impl DiskUsage {
 }
 
 /// Measures this broker's replicas without opening a log. Accesses the file system.
-fn measure(node: &Node) -> Bytes {
+fn measure(node: &Node) -> Usage {
     let (image, mut replicas) = (node.image(), Vec::new());
     let is_here = |partition: &Arc<Partition>| {
         let state = image
@@ -163,12 +161,12 @@ fn measure(node: &Node) -> Bytes {
             Some(LogSize::OnDisk(log)) => node.log_manager.closed_size_bytes(&log).unwrap_or(0),
             None => continue,
         };
-        replicas.push((partition.topic_id(), partition.id().partition, size));
+        replicas.push(((partition.topic_id(), partition.id().partition), size));
     }
     let usable = node.log_manager.dirs().iter().filter(|dir| dir.is_responsive() && !dir.is_cordoned());
     let free = free_bytes_by_device(usable.map(|dir| dir.path())).into_values();
-    let capacity = free.chain(replicas.iter().map(|(_, _, size)| *size)).fold(0, u64::saturating_add);
-    encode(capacity, &replicas)
+    let capacity = free.chain(replicas.iter().map(|(_, size)| *size)).fold(0, u64::saturating_add);
+    (capacity, replicas)
 }
 
 /// Returns the free space of the file systems that hold `dirs`. Directories on one file system share it.
@@ -179,36 +177,19 @@ fn free_bytes_by_device<'a>(dirs: impl Iterator<Item = &'a Path>) -> BTreeMap<u6
     dirs.filter_map(measure).collect()
 }
 
-fn encode(capacity_bytes: u64, replicas: &[(Uuid, i32, u64)]) -> Bytes {
-    let mut content = BytesMut::new();
-    content.put_u64(capacity_bytes);
-    for (topic_id, partition, size) in replicas {
-        content.put_slice(&topic_id.0);
-        content.put_i32(*partition);
-        content.put_u64(*size);
-    }
-    content.freeze()
-}
-
 impl Sizes {
-    pub fn of(reports: &[(BrokerId, Bytes)]) -> Self {
+    pub fn of(reports: &[(BrokerId, Arc<Usage>)]) -> Self {
         let mut sizes = Self::default();
-        for (id, content) in reports {
-            let Some((capacity, replicas)) = content.split_first_chunk() else { continue };
-            sizes.capacities.insert(*id, u64::from_be_bytes(*capacity));
-            for (key, size) in replicas.chunks_exact(REPLICA_LEN).filter_map(decode_replica) {
+        for (id, usage) in reports {
+            let (capacity, replicas) = &**usage;
+            sizes.capacities.insert(*id, *capacity);
+            for &(key, size) in replicas {
                 let largest = sizes.partitions.entry(key).or_default();
                 *largest = size.max(*largest);
             }
         }
         sizes
     }
-}
-
-fn decode_replica(bytes: &[u8]) -> Option<((Uuid, i32), u64)> {
-    let (topic_id, rest) = bytes.split_first_chunk()?;
-    let (partition, size) = rest.split_first_chunk()?;
-    Some(((Uuid(*topic_id), i32::from_be_bytes(*partition)), u64::from_be_bytes(*size.first_chunk()?)))
 }
 
 #[cfg(test)]
@@ -225,11 +206,14 @@ mod tests {
     #[test]
     fn the_largest_replica_counts_and_truncated_reports_are_tolerated() {
         let topic = Uuid([7; 16]);
-        let second = encode(200, &[(topic, 0, 30), (topic, 2, 9)]);
+        let whole =
+            protocol::UnknownTags::of(tags::DISK_USAGE, &(200, vec![((topic, 0), 30), ((topic, 2), 9)]));
+        let (bytes, mut second) =
+            (whole.get(tags::DISK_USAGE.number).unwrap(), protocol::UnknownTags::default());
+        second.push(tags::DISK_USAGE.number, bytes.slice(..bytes.len() - 1));
         let sizes = Sizes::of(&[
-            (BrokerId(1), encode(100, &[(topic, 0, 40), (topic, 1, 5)])),
-            (BrokerId(2), second.slice(..second.len() - 1)),
-            (BrokerId(3), Bytes::new()),
+            (BrokerId(1), Arc::new((100, vec![((topic, 0), 40), ((topic, 1), 5)]))),
+            (BrokerId(2), Arc::new(second.read(tags::DISK_USAGE).unwrap())),
         ]);
         assert_eq!(sizes.capacities, BTreeMap::from([(BrokerId(1), 100), (BrokerId(2), 200)]));
         assert_eq!(sizes.partitions, HashMap::from([((topic, 0), 40), ((topic, 1), 5)]));

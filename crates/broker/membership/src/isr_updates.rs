@@ -5,7 +5,6 @@ use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 use std::time::Duration;
 
-use bytes::Bytes;
 use config::keys;
 use model::{ApiError, BrokerEpoch, BrokerId, ErrorCode, LeaderEpoch, Uuid};
 use node::{Node, clock};
@@ -14,11 +13,9 @@ use protocol::messages::alter_partition::{
     AlterPartitionRequest, AlterPartitionResponse, BrokerState, RequestPartitionData, RequestTopicData,
     ResponsePartitionData,
 };
+use protocol::tags;
 use replication::{IsrProposal, IsrResponse, Partition};
 
-/// Empty tagged field of a partition in AlterPartition: the leader offers to hand over. A controller that does not know
-/// the field shrinks the ISR.
-pub(crate) const HAND_OVER_TAG: u32 = 20_000;
 /// Timeout for reaching an active controller.
 const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(5);
 /// AlterPartition version.
@@ -134,7 +131,7 @@ impl IsrUpdater {
         };
         let mut unknown_tags = UnknownTags::default();
         if proposal.may_hand_over {
-            unknown_tags.push(HAND_OVER_TAG, Bytes::new());
+            unknown_tags.mark(tags::HAND_OVER);
         }
         RequestPartitionData {
             unknown_tags,

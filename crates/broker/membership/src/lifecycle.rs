@@ -18,10 +18,11 @@ use node::Node;
 use node::cordons;
 use parking_lot::Mutex;
 use protocol::messages::broker_heartbeat::BrokerHeartbeatRequest;
+use protocol::tags;
 use tokio::sync::{Notify, watch};
 
 use crate::disk_state::DiskState;
-use crate::disk_usage::{DiskUsage, USAGE_WANTED_TAG};
+use crate::disk_usage::DiskUsage;
 use crate::log_ends::LogEndReporter;
 use crate::registration::register;
 
@@ -228,12 +229,12 @@ impl Lifecycle {
             ..BrokerHeartbeatRequest::default()
         };
         if !heartbeat.full_log_dirs.is_empty() {
-            metadata::write_full_log_dirs(&mut request.unknown_tags, &heartbeat.full_log_dirs);
+            request.unknown_tags.set(tags::FULL_LOG_DIRS, &heartbeat.full_log_dirs);
         }
         self.log_ends.write_request(&mut request.unknown_tags);
         let response =
             self.node.controller_channel.send(HEARTBEAT_TIMEOUT, HEARTBEAT_VERSION, &request).await?;
-        if response.unknown_tags.get(USAGE_WANTED_TAG).is_some() {
+        if response.unknown_tags.has(tags::DISK_USAGE_WANTED) {
             self.disk_usage.report_soon();
         }
         self.log_ends.read_response(&response.unknown_tags);

@@ -7,8 +7,9 @@ use model::{BrokerEpoch, BrokerId};
 use network::file_work;
 use node::{Node, clock};
 use parking_lot::Mutex;
-use protocol::unclean_election::{LOG_ENDS_TAG, LogEnd, LogEnds};
-use protocol::{Message as _, UnknownTags};
+use protocol::UnknownTags;
+use protocol::tags;
+use protocol::unclean_election::{LogEnd, LogEnds};
 use tokio::sync::Notify;
 
 #[derive(Debug)]
@@ -31,7 +32,7 @@ impl LogEndReporter {
         }
     }
 
-    /// Adds the reports to a heartbeat request, as its last tagged field.
+    /// Adds the reports to a heartbeat request.
     pub(crate) fn write_request(&self, tags: &mut UnknownTags) {
         write(tags, self.take_measured());
     }
@@ -81,8 +82,7 @@ fn measure(node: &Node, log: LogEnd) -> Option<LogEnd> {
     Some(controller::with_log_start(report, offsets.start))
 }
 
-/// The controller's side: records the reports of an accepted heartbeat, and asks for the missing ones in the response's last
-/// tagged field.
+/// The controller's side: records the reports of an accepted heartbeat, and asks for the missing ones in the response.
 pub(crate) fn answer(
     node: &Node,
     broker: (BrokerId, BrokerEpoch),
@@ -95,13 +95,10 @@ pub(crate) fn answer(
     }
 }
 
-fn write(tags: &mut UnknownTags, logs: Vec<LogEnd>) {
-    let log_ends = LogEnds { logs, ..LogEnds::default() };
-    if let Ok(bytes) = log_ends.to_bytes(0) {
-        tags.push(LOG_ENDS_TAG, bytes);
-    }
+fn write(fields: &mut UnknownTags, logs: Vec<LogEnd>) {
+    fields.set(tags::LOG_ENDS, &LogEnds { logs, ..LogEnds::default() });
 }
 
-fn read(tags: &UnknownTags) -> Option<Vec<LogEnd>> {
-    Some(LogEnds::from_bytes(tags.get(LOG_ENDS_TAG)?.clone(), 0).ok()?.logs)
+fn read(fields: &UnknownTags) -> Option<Vec<LogEnd>> {
+    Some(fields.read(tags::LOG_ENDS)?.logs)
 }

@@ -8,6 +8,7 @@ use metadata::FeatureRange;
 use model::{BrokerEpoch, ErrorCode, Offset};
 use node::controller_channel::ControllerChannel;
 use protocol::messages::broker_registration::{BrokerRegistrationRequest, Feature, Listener};
+use protocol::tags;
 use tokio::time::Instant;
 
 const VERSION: i16 = 4;
@@ -150,6 +151,8 @@ fn request(cluster_id: &str, registration: &BrokerRegistration) -> BrokerRegistr
         previous_broker_epoch: registration.previous_epoch.map_or(-1, |epoch| epoch.0),
         ..BrokerRegistrationRequest::default()
     };
-    metadata::write_flush_messages(&mut request.unknown_tags, registration.flush_messages);
+    if let Some(flush_messages) = registration.flush_messages {
+        request.unknown_tags.set(tags::FLUSH_MESSAGES, &flush_messages);
+    }
     request
 }

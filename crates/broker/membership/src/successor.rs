@@ -2,14 +2,11 @@
 
 use std::time::Duration;
 
-use bytes::Bytes;
 use model::{BrokerId, ErrorCode, Uuid};
 use node::Node;
 use protocol::messages::alter_partition::{AlterPartitionRequest, RequestPartitionData, RequestTopicData};
+use protocol::tags;
 
-/// Tagged field of a partition in AlterPartition: the id of the replica that should lead. The request leaves the ISR unchanged, so a
-/// controller that does not know the field changes nothing.
-pub(crate) const SUCCESSOR_TAG: u32 = 20_001;
 /// The version of AlterPartition that names ISR members without their broker epochs.
 const VERSION: i16 = 2;
 const TIMEOUT: Duration = Duration::from_secs(5);
@@ -30,7 +27,7 @@ pub async fn hand_over(node: &Node, (topic_id, index): (Uuid, i32), successor: B
         new_isr: partition.isr.iter().map(|id| id.0).collect(),
         ..RequestPartitionData::default()
     };
-    data.unknown_tags.push(SUCCESSOR_TAG, Bytes::copy_from_slice(&successor.0.to_be_bytes()));
+    data.unknown_tags.set(tags::SUCCESSOR, &successor);
     let request = AlterPartitionRequest {
         broker_id: node.node_id.0,
         broker_epoch: node.broker_epoch().0,

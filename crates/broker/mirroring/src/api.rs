@@ -7,16 +7,18 @@ use bytes::Bytes;
 use client::admin::mirrors::{self, Action};
 use model::{ApiError, ErrorCode};
 use node::api::{Api, ApiId, Listeners};
-use node::authorization::audit::{Change, Entry};
+use node::authorization::audit::Change;
 use node::caller::{Caller, CallerAccess};
 use node::clock;
 use node::context::denial;
+use node::json_calls::{decode, encode, unknown_operation};
 use node::newest_image::synchronize;
-use protocol::mirroring::{MirroringRequest, MirroringResponse, VERSION, operation};
+use protocol::JsonRequest as _;
+use protocol::mirroring::{MirroringRequest, VERSION, operation};
 use security::acl::{CLUSTER_NAME, Operation, ResourceType};
 use supervisor::Task;
 
-use crate::calls::{NodeCall, decode, encode};
+use crate::calls::NodeCall;
 use crate::decide::{self, Inputs, unknown};
 use crate::running::{Host, RunningMirrors};
 use crate::settings::Kind;
@@ -39,24 +41,10 @@ pub(crate) struct Handler {
 pub(crate) fn declare(handler: &Arc<Handler>) -> Api {
     let api = Api::of(handler, ApiId::Mirroring, VERSION..=VERSION, |context, input| {
         context.answer_later(input, |context, request: MirroringRequest| async move {
-            let served = Box::pin(Arc::clone(&context.service).serve(
-                request,
-                Caller::of(&context),
-                context.on_controller,
-                context.authorization.is_none(),
-            ));
-            match served.await {
-                Ok(body) => MirroringResponse { body, ..MirroringResponse::default() },
-                Err(error) => {
-                    let error_message =
-                        error.message.map(|text| text.chars().take(4_000).collect::<String>().into());
-                    MirroringResponse {
-                        error_code: error.code.code(),
-                        error_message,
-                        ..MirroringResponse::default()
-                    }
-                }
-            }
+            let (service, caller) = (Arc::clone(&context.service), Caller::of(&context));
+            let served =
+                service.serve(request, caller, context.on_controller, context.authorization.is_none());
+            MirroringRequest::response(Box::pin(served).await)
         })
     });
     api.on(Listeners::All).inline()
@@ -119,10 +107,7 @@ impl Handler {
                     Err(ApiError::new(ErrorCode::UnknownServerError, error.to_string()))
                 })
             }
-            other => Err(ApiError::new(
-                ErrorCode::UnsupportedVersion,
-                format!("This broker does not know operation {other}."),
-            )),
+            other => Err(unknown_operation(other)),
         }
     }
 
@@ -152,18 +137,14 @@ impl Handler {
         if let Some(change) = description.as_ref().filter(|_| outcome.is_ok()) {
             tracing::info!(principal = %caller.principal, change, "accepted a change of a mirror");
         }
-        let Some(audit) = &node.live.audit else { return outcome };
-        let mut entry = {
-            let access = CallerAccess::new(node, &caller, API);
-            let event = access.event(Operation::Alter, CLUSTER, is_allowed, reason);
-            let Some(description) = description else {
-                audit.note(&event);
-                return outcome;
-            };
-            let error = outcome.as_ref().err().map(|error| error.code.name());
-            Some(Entry::of_change(clock::now(), &event, Change { description, error }))
-        };
-        audit.changes.push(&mut entry).await;
+        let error = outcome.as_ref().err().map(|error| error.code.name());
+        let change = description.map(|description| Change { description, error });
+        let audited = CallerAccess::new(node, &caller, API).audit_change(
+            (Operation::Alter, CLUSTER),
+            (is_allowed, reason),
+            change,
+        );
+        audited.await;
         outcome
     }
 

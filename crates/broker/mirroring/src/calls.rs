@@ -4,17 +4,18 @@ use std::time::Duration;
 
 use futures_util::future::{join, join_all};
 use metadata::MetadataImage;
-use model::{ApiError, BrokerId, ErrorCode, Offset};
+use model::{ApiError, BrokerId, Offset};
 use network::peer::PeerPool;
 use node::Node;
-use protocol::mirroring::{MirroringRequest, MirroringResponse, VERSION, operation};
+use node::json_calls::{self, encode};
+use protocol::JsonRequest as _;
+use protocol::mirroring::{MirroringRequest, operation};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use crate::running::Running;
 use crate::update::{Change, LeadChange, TopicRef, Update, Updated};
 
-const CONTROLLER_TIMEOUT: Duration = Duration::from_secs(15);
 /// Longest wait for this broker to apply its own change.
 const APPLY_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -41,48 +42,14 @@ pub(crate) enum NodeCall {
     Reclaim(String, Vec<LogEnd>),
 }
 
-pub(crate) fn encode(value: &impl Serialize) -> Result<bytes::Bytes, ApiError> {
-    serde_json::to_vec(value)
-        .map(Into::into)
-        .map_err(|error| ApiError::new(ErrorCode::UnknownServerError, error.to_string()))
-}
-
-/// The error names only the position, because the text may have secrets.
-pub(crate) fn decode<T: DeserializeOwned>(body: &[u8]) -> Result<T, ApiError> {
-    serde_json::from_slice(body).map_err(|error| {
-        let message = format!(
-            "The body is invalid at byte {}. The sender may run another release of Ottla.",
-            error.column()
-        );
-        ApiError::new(ErrorCode::InvalidRequest, message)
-    })
-}
-
 fn request(call: &NodeCall) -> Result<MirroringRequest, ApiError> {
-    Ok(MirroringRequest { operation: operation::NODE, body: encode(call)?, ..MirroringRequest::default() })
-}
-
-fn result<T: DeserializeOwned>(response: &MirroringResponse) -> Result<T, ApiError> {
-    match ErrorCode::from_code(response.error_code) {
-        ErrorCode::None => decode(&response.body),
-        code => Err(ApiError { code, message: response.error_message.as_deref().map(str::to_owned) }),
-    }
+    Ok(MirroringRequest::new(operation::NODE, encode(call)?))
 }
 
 /// Has the controller make a change, and waits until this broker has applied it. Returns what the cluster has refused of it.
 pub(crate) async fn update(node: &Node, update: Update) -> Result<Vec<String>, ApiError> {
     let request = request(&NodeCall::Update(Box::new(update)))?;
-    let response =
-        node.controller_channel.send(CONTROLLER_TIMEOUT, VERSION, &request).await.map_err(|error| {
-            let cause = error.message.unwrap_or_default();
-            ApiError::new(
-                error.code,
-                format!(
-                    "No controller has confirmed the change ({cause}). All controllers must support mirrors."
-                ),
-            )
-        })?;
-    let Updated { offset, refusals } = result(&response)?;
+    let Updated { offset, refusals } = json_calls::to_controller(node, &request).await?;
     drop(tokio::time::timeout(APPLY_TIMEOUT, node.controller.applied(Offset(offset))).await);
     Ok(refusals)
 }
@@ -109,11 +76,7 @@ async fn to_broker<T: DeserializeOwned>(
     broker: BrokerId,
     call: &NodeCall,
 ) -> Result<T, String> {
-    let sent = async {
-        let client = peers.broker(image, broker).ok_or(ErrorCode::BrokerNotAvailable)?;
-        let response = client.send(VERSION, &request(call)?).await;
-        result(&response.map_err(|error| ApiError::new(ErrorCode::NetworkException, error.to_string()))?)
-    };
+    let sent = async { json_calls::to_broker((peers, image), broker, &request(call)?).await };
     sent.await.map_err(|error: ApiError| format!("broker {broker}: {}", reason(error)))
 }
 

@@ -16,6 +16,7 @@ use metadata::{
 };
 use model::{ApiError, ErrorCode, Millis, Uuid};
 use node::topics::SCHEMAS;
+use protocol::FeatureLevel;
 use protocol::records::metadata::producer_ids_record::ProducerIdsRecord;
 
 pub(crate) use lead::lead_of;
@@ -134,13 +135,8 @@ impl<'a> Draft<'a> {
         if self.image.mirror(self.name).is_none() {
             check_name(self.name)?;
             MirrorSettings::parse(&self.mirror.settings)?;
-            if let Some(broker) = self.image.broker_without_mirroring() {
-                let message = format!(
-                    "Broker {} runs a release that would accept writes to mirror topics. Upgrade it first.",
-                    broker.id
-                );
-                return Err(ApiError::new(ErrorCode::UnsupportedVersion, message));
-            } else if self.image.mirrors().count() >= MIRRORS_MAX {
+            self.image.check_brokers_have(FeatureLevel::MIRRORING)?;
+            if self.image.mirrors().count() >= MIRRORS_MAX {
                 return Err(refusal(format!("A cluster can have {MIRRORS_MAX} mirrors.")));
             }
             self.store_connection(connection)?;

@@ -99,7 +99,7 @@ pub(crate) enum LeadChange {
         recovery_point: Option<StoredPoint>,
         source_ends: BTreeMap<String, (i64, i64)>,
     },
-    /// Why selected topics are not mirrored.
+    /// For each selected topic that cannot be mirrored, the reason.
     Conflicts(Vec<String>),
     Drain {
         promotion: i64,
@@ -179,7 +179,7 @@ pub(crate) struct Coverage {
     pub(crate) shards: Vec<i32>,
     /// For each topic, why some group's offsets are not final.
     pub(crate) obstacles: BTreeMap<String, String>,
-    /// Why the offsets of some groups could not be read or stored.
+    /// The errors from reading or storing the offsets of groups.
     pub(crate) failures: Vec<String>,
     /// For each partition, the group that is furthest behind of those that have members in the source.
     pub(crate) readers: Vec<Reader>,

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use security::Principal;
 use security::acl::{AccessRequest, Operation, ResourceType};
 
-use crate::authorization::audit::{Event, Reason};
+use crate::authorization::audit::{Change, Entry, Event, Reason};
 use crate::context::{RequestContext, java_host};
 use crate::{Node, clock};
 
@@ -75,6 +75,26 @@ impl<'a> CallerAccess<'a> {
         let (image, question) = (self.node.image(), self.question(operation, resource));
         let decision = authorization.decide(image.acls(), &question, self.api, clock::now());
         (decision.is_allowed, Reason::Rule(decision.rule))
+    }
+
+    /// Audits the decision of [`Self::decide`] about a request that may change something. With a `change`, waits until that is queued.
+    pub fn audit_change(
+        &self,
+        (operation, resource): (Operation, (ResourceType, &str)),
+        (is_allowed, reason): (bool, Reason),
+        change: Option<Change>,
+    ) -> impl Future<Output = ()> + Send + use<'a> {
+        let (audit, event) =
+            (self.node.live.audit.as_ref(), self.event(operation, resource, is_allowed, reason));
+        let mut entry = change.map(|change| Entry::of_change(clock::now(), &event, change));
+        if let Some(audit) = audit.filter(|_| entry.is_none()) {
+            audit.note(&event);
+        }
+        async move {
+            if let Some(audit) = audit.filter(|_| entry.is_some()) {
+                audit.changes.push(&mut entry).await;
+            }
+        }
     }
 
     /// Returns the audit event of a decision.

@@ -14,12 +14,13 @@ use std::time::Duration;
 
 use bytes::{BufMut, Bytes, BytesMut};
 use controller::Controller;
-use model::{ApiError, BrokerId, ErrorCode, Offset};
+use model::{ApiError, BrokerId, ErrorCode};
 use network::peer::{ExpectedNode, PeerClient, PeerOptions, PeerSecurity};
 use parking_lot::Mutex;
 use protocol::header::{decode_response, encode_request};
 use protocol::messages::envelope::EnvelopeRequest;
 use protocol::records::data::default_principal_data::DefaultPrincipalData;
+use protocol::tags;
 use protocol::{ApiKey, Message as _, Request, Wire};
 use security::Principal;
 use tokio::time::Instant;
@@ -40,8 +41,6 @@ const REPLACED_GRACE: Duration = Duration::from_secs(1);
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(2);
 /// Number of cached connections to current or former controller addresses.
 const CLIENTS_MAX: usize = 80;
-/// Tagged field of an Envelope response: the metadata offset that the controller had applied.
-pub const METADATA_OFFSET_TAG: u32 = 20_000;
 
 /// The client on whose behalf an in-process request is made.
 #[derive(Clone, Debug)]
@@ -254,9 +253,8 @@ impl ControllerChannel {
             ErrorCode::UnsupportedVersion | ErrorCode::InvalidRequest => return Forwarded::Malformed,
             _ => return Forwarded::Failed,
         }
-        let offset = response.unknown_tags.get(METADATA_OFFSET_TAG).and_then(|tag| tag.first_chunk::<8>());
-        if let Some(offset) = offset {
-            let applied = self.controller.applied(Offset(i64::from_be_bytes(*offset)));
+        if let Some(offset) = response.unknown_tags.read(tags::METADATA_OFFSET) {
+            let applied = self.controller.applied(offset);
             // Wait so that the client's next request to this node sees its change. The timeout covers a node
             // that lags far behind.
             drop(tokio::time::timeout(CATCH_UP_TIMEOUT, applied).await);

@@ -21,9 +21,11 @@ mod cut_off;
 pub mod delegation_tokens;
 pub mod descriptors;
 pub mod end_offsets;
+pub mod feature_level;
 pub mod forwarding;
 pub mod http;
 pub mod internal_topics;
+pub mod json_calls;
 pub mod leader_offsets;
 pub mod live_configs;
 pub mod local_groups;
@@ -45,5 +47,4 @@ pub mod table_topics;
 pub mod topic_writer;
 pub mod topics;
 
-pub use cut_off::CUT_OFF_TAG;
 pub use node::{Node, Settings};

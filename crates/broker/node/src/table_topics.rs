@@ -7,6 +7,7 @@ use config::keys::topic::OTTLA_TABLE_KEY;
 use config::table::{Decoding, TableSettings};
 use metadata::{ConfigImage, ConfigResource, MetadataImage, TableState};
 use model::{ApiError, ErrorCode};
+use protocol::FeatureLevel;
 use storage::log::Hold;
 
 use crate::topics::may_be_tiered;
@@ -45,16 +46,15 @@ pub fn check_settings(
     if settings(config, image, topic).is_some_and(|before| (&before.name, before.mode()) == (name, mode)) {
         return Ok(());
     }
-    let older = image.brokers().find(|broker| !TableState::is_supported_by(broker));
-    Err(refusal(match (image.table(name), older) {
+    check_level(image, FeatureLevel::TABLES).map_err(refusal)?;
+    Err(refusal(match image.table(name) {
         _ if !may_be_tiered(topic) => {
             format!("Topic {topic} holds the brokers' own state, and cannot have a table.")
         }
-        (_, Some(broker)) => format!("Broker {} runs a release without tables. Upgrade it first.", broker.id),
-        (Some(state), _) if state.topic != topic => {
+        Some(state) if state.topic != topic => {
             format!("Table {name} belongs to topic {}. Choose another ottla.table.name.", state.topic)
         }
-        (Some(state), _) if state.mode != mode && !state.is_dropping => format!(
+        Some(state) if state.mode != mode && !state.is_dropping => format!(
             "Table {name} has mode {}. Run `ottla table drop {name}` first, or choose another ottla.table.name.",
             state.mode
         ),
@@ -62,13 +62,13 @@ pub fn check_settings(
     }))
 }
 
+fn check_level(image: &MetadataImage, level: FeatureLevel) -> Result<(), String> {
+    image.check_brokers_have(level).map_err(|error| error.message.unwrap_or_default())
+}
+
 fn check_decodings(image: &MetadataImage, topic: &str, after: &TableSettings) -> Result<(), String> {
-    let older = image.brokers().find(|broker| !TableState::is_json_supported_by(broker));
-    if let Some(broker) = older.filter(|_| [after.key, after.value].contains(&Decoding::Json)) {
-        return Err(format!(
-            "Broker {} runs a release whose tables lack the format json. Upgrade it first.",
-            broker.id
-        ));
+    if [after.key, after.value].contains(&Decoding::Json) {
+        check_level(image, FeatureLevel::JSON_TABLES)?;
     }
     let has_rows = |state: &TableState| {
         state.topic == topic && state.mode == after.mode() && !state.is_dropping && state.totals.files > 0

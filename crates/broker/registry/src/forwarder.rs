@@ -4,14 +4,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use model::{BrokerEpoch, BrokerId, ErrorCode, LeaderEpoch, Offset};
-use network::peer::{NODE_SOFTWARE_NAME, PeerClient, PeerError, PeerPool};
+use network::peer::{PeerClient, PeerError, PeerPool};
 use node::Node;
 use node::topics::SCHEMAS;
 use parking_lot::Mutex;
-use protocol::messages::api_versions::ApiVersionsRequest;
-use protocol::schema_registry::{
-    SchemaRegistryRequest, SchemaRegistryResponse, Support, VERSION, ask_for_support,
-};
+use protocol::schema_registry::{SchemaRegistryRequest, SchemaRegistryResponse, VERSION};
 use schema_store::{Error, Response};
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, sleep, timeout_at};
@@ -24,8 +21,6 @@ use crate::writer::Written;
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(20);
 /// Time for the response of a leader that has just been replaced. It usually knows the outcome.
 const HANDOVER_TIMEOUT: Duration = Duration::from_secs(2);
-/// The first version of ApiVersions with tagged fields.
-const API_VERSIONS_VERSION: i16 = 3;
 
 #[derive(Debug)]
 pub(crate) struct Forwarder {
@@ -87,15 +82,8 @@ impl Forwarder {
         if *self.capable.lock() == incarnation {
             return Ok(client);
         }
-        let mut request = ApiVersionsRequest {
-            client_software_name: NODE_SOFTWARE_NAME.into(),
-            client_software_version: env!("CARGO_PKG_VERSION").into(),
-            ..ApiVersionsRequest::default()
-        };
-        ask_for_support(&mut request);
-        let response =
-            client.send(API_VERSIONS_VERSION, &request).await.map_err(|error| not_sent(leader, &error))?;
-        if Support::of(&response) == Support::Absent {
+        let level = node::feature_level::ask(&client).await.map_err(|error| not_sent(leader, &error))?;
+        if level < Some(protocol::FeatureLevel::SCHEMA_REGISTRY) {
             return Err(Failure::Permanent(Error::forwarding_failed(format!(
                 "broker {leader}, the leader of {SCHEMAS}-0, runs a version without the schema registry: finish the upgrade"
             ))));

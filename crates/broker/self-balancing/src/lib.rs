@@ -23,7 +23,6 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 
-use bytes::Bytes;
 use config::{CONTROLLER, Value, broker_value, keys};
 use membership::Membership;
 use membership::disk_usage::{DiskUsage, Sizes};
@@ -111,7 +110,11 @@ impl Balancing {
     }
 
     /// Plans from the newest image and the brokers' `reports`.
-    async fn plan(&self, settings: Settings, reports: Vec<(BrokerId, Bytes)>) -> Plan {
+    async fn plan(
+        &self,
+        settings: Settings,
+        reports: Vec<(BrokerId, Arc<membership::disk_usage::Usage>)>,
+    ) -> Plan {
         let permit = Arc::clone(&self.planning).acquire_owned().await;
         let (image, status) = (self.node.controller.image(), self.status.lock().clone());
         let planned = file_work::run(move || {
@@ -138,7 +141,7 @@ impl Service for Balancing {
     }
 
     fn apply(&self, image: &Arc<MetadataImage>, delta: &MetadataDelta) {
-        // A restored topic may have replicas on a broker that was decommissioned while the topic was deleted.
+        // An undeleted topic may have replicas on a broker that was decommissioned while the topic was deleted.
         let mut created = delta.topics_created.iter().flat_map(|topic| &topic.partitions);
         if delta.configs_changed.iter().any(|resource| resource.kind == ConfigResourceKind::Broker)
             || image.node_states().next().is_some()

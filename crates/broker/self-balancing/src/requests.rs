@@ -5,19 +5,17 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use controller::{NodeChange, requested_throttle};
-use futures_util::future::join_all;
-use membership::disk_usage::REPORT_TAG;
 use model::{ApiError, BrokerId, ErrorCode};
 use network::file_work;
-use network::peer::{ExpectedNode, NODE_SOFTWARE_NAME, PeerClient, PeerOptions};
 use node::api::{Api, ApiId, Listeners};
-use node::authorization::audit::{Change, Entry, Reason};
+use node::authorization::audit::{Change, Reason};
 use node::caller::{Caller, CallerAccess};
-use node::clock;
 use node::context::denial;
 use node::controller_channel::Requester;
+use node::feature_level::older_controller;
+use protocol::FeatureLevel;
 use protocol::balancing::{self, BalancingRequest, BalancingResponse, NO_THROTTLE, operation};
-use protocol::messages::api_versions::ApiVersionsRequest;
+use protocol::tags;
 use security::acl::{CLUSTER_NAME, Operation, ResourceType};
 use supervisor::Task;
 
@@ -32,10 +30,6 @@ const NODES_MAX: usize = 1000;
 const FORWARD_TIMEOUT: Duration = Duration::from_secs(25);
 /// A dry run measures again if the sizes are older.
 const DRY_RUN_SIZES_AGE_MAX: Duration = Duration::from_secs(5);
-/// Timeout for asking another voter whether it serves this API.
-const SUPPORT_TIMEOUT: Duration = Duration::from_secs(2);
-/// The first version of ApiVersions that has tagged fields.
-const API_VERSIONS_VERSION: i16 = 3;
 
 impl Balancing {
     pub(crate) fn api(self: &Arc<Self>) -> Api {
@@ -83,7 +77,9 @@ impl Balancing {
         };
         let sent = self.node.controller_channel.send_balancing(&requester, FORWARD_TIMEOUT, request).await;
         sent.map_err(|error| match self.node.controller.leader() {
-            Some((active, _)) if error.code == ErrorCode::InvalidRequest => older_release(active),
+            Some((active, _)) if error.code == ErrorCode::InvalidRequest => {
+                older_controller(active, FeatureLevel::BALANCING)
+            }
             _ => error,
         })
     }
@@ -109,10 +105,9 @@ impl Balancing {
             operation::REPORT_DISK_USAGE => {
                 require(Operation::ClusterAction)?;
                 if let (Some(id), Some(content)) =
-                    (request.node_ids.first(), request.unknown_tags.get(REPORT_TAG))
+                    (request.node_ids.first(), request.unknown_tags.read(tags::DISK_USAGE))
                 {
-                    // The field is a slice of the connection's buffer, which must not be kept.
-                    self.disk_usage.record(BrokerId(*id), bytes::Bytes::copy_from_slice(content));
+                    self.disk_usage.record(BrokerId(*id), content);
                 }
                 return Ok(BalancingResponse::default());
             }
@@ -152,7 +147,9 @@ impl Balancing {
         self.node.controller.change_nodes(change, ids, true).await?;
         let image = self.node.controller.image();
         let new: BTreeSet<BrokerId> = match change {
-            NodeChange::StartMaintenance => return self.check_voters().await,
+            NodeChange::StartMaintenance => {
+                return self.node.check_voters_have(FeatureLevel::BALANCING).await;
+            }
             NodeChange::StartDecommission { .. } => {
                 ids.iter().copied().filter(|id| !image.is_leaving(*id)).collect()
             }
@@ -161,43 +158,9 @@ impl Balancing {
         if new.is_empty() {
             return Ok(());
         }
-        self.check_voters().await?;
+        self.node.check_voters_have(FeatureLevel::BALANCING).await?;
         let image = self.node.controller.image();
         file_work::run(move || feasibility::check(&image, &new)).await
-    }
-
-    /// Fails if another voter runs a release that would ignore node states as the active controller. One that is down passes, so that
-    /// a dead node can be decommissioned: an older release keeps the states, and they apply again under the next newer controller.
-    async fn check_voters(&self) -> Result<(), ApiError> {
-        let others = self
-            .node
-            .controller
-            .voters()
-            .into_iter()
-            .map(|voter| voter.id)
-            .filter(|id| *id != self.node.node_id);
-        let asked =
-            others.map(|id| async move { (self.is_supported_by(id).await == Some(false)).then_some(id) });
-        join_all(asked).await.into_iter().flatten().next().map_or(Ok(()), |id| Err(older_release(id)))
-    }
-
-    /// Returns `None` if the controller does not respond.
-    async fn is_supported_by(&self, id: BrokerId) -> Option<bool> {
-        let (host, port) = self.node.controller.address_of(id)?;
-        let client = PeerClient::new(PeerOptions {
-            expected: Some(ExpectedNode::new(self.node.image().cluster_id(), id)),
-            security: self.node.live.peers.controllers.clone(),
-            ..PeerOptions::new(&host, port, &format!("controller-{}", self.node.node_id))
-        });
-        let mut request = ApiVersionsRequest {
-            client_software_name: NODE_SOFTWARE_NAME.into(),
-            client_software_version: env!("CARGO_PKG_VERSION").into(),
-            ..ApiVersionsRequest::default()
-        };
-        balancing::ask_for_support(&mut request);
-        let sent = tokio::time::timeout(SUPPORT_TIMEOUT, client.send(API_VERSIONS_VERSION, &request));
-        let response = sent.await.ok()?.ok().filter(|response| response.error_code == 0)?;
-        Some(balancing::is_supported(&response))
     }
 
     /// Audits a request that changed nothing.
@@ -213,16 +176,12 @@ impl Balancing {
     }
 
     async fn audit_change(&self, caller: &Caller, reason: Reason, change: Change) {
-        let Some(audit) = &self.node.live.audit else { return };
-        let mut entry = {
-            let access = CallerAccess::new(&self.node, caller, API);
-            Some(Entry::of_change(
-                clock::now(),
-                &access.event(Operation::Alter, CLUSTER, true, reason),
-                change,
-            ))
-        };
-        audit.changes.push(&mut entry).await;
+        let audited = CallerAccess::new(&self.node, caller, API).audit_change(
+            (Operation::Alter, CLUSTER),
+            (true, reason),
+            Some(change),
+        );
+        audited.await;
     }
 }
 
@@ -262,12 +221,4 @@ fn describe_change(change: NodeChange, ids: &BTreeSet<BrokerId>) -> String {
         }
         NodeChange::CancelDecommission => format!("cancel the decommission of node {ids}"),
     }
-}
-
-fn older_release(id: BrokerId) -> ApiError {
-    let message = format!(
-        "Controller {id} runs an older release of Ottla, which knows nothing of maintenance, decommission and self-balancing. \
-         Upgrade all controllers first."
-    );
-    ApiError::new(ErrorCode::UnsupportedVersion, message)
 }

@@ -18,17 +18,16 @@ use std::time::Duration;
 use bytes::Bytes;
 use model::BrokerId;
 use network::connection::Reply;
-use network::peer::{NODE_SOFTWARE_NAME, PeerPool, TICKET_TAG};
+use network::peer::{NODE_SOFTWARE_NAME, PeerPool};
 use network::response::Response;
 use node::Node;
 use node::live_configs::LiveConfigs;
 use parking_lot::Mutex;
 use protocol::header::{encode_response_of, read_request_of};
 use protocol::messages::api_versions::{ApiVersionsRequest, ApiVersionsResponse};
+use protocol::tags;
 use protocol::{ApiKey, RequestPrefix};
 
-/// Tagged field of ApiVersions: a ticket in the request, and its address as text in the response.
-const REDEEM_TAG: u32 = 20_001;
 /// The first version of ApiVersions with tagged fields.
 const VERSION: i16 = 3;
 /// Larger requests are not examined for a ticket.
@@ -75,12 +74,12 @@ impl Tickets {
             client_software_version: env!("CARGO_PKG_VERSION").into(),
             ..ApiVersionsRequest::default()
         };
-        request.unknown_tags.push(REDEEM_TAG, ticket);
+        request.unknown_tags.set(tags::REDEEM_TICKET, &ticket);
         let response = tokio::time::timeout(REDEEM_TIMEOUT, client.send(VERSION, &request)).await.ok()?;
         let response = response
             .inspect_err(|error| tracing::debug!(%error, "failed to redeem a console ticket"))
             .ok()?;
-        str::from_utf8(response.unknown_tags.get(REDEEM_TAG)?).ok()?.parse().ok()
+        str::from_utf8(&response.unknown_tags.read(tags::REDEEM_TICKET)?).ok()?.parse().ok()
     }
 }
 
@@ -103,24 +102,25 @@ impl Introduction {
             (prefix.api_key, prefix.api_version) == (ApiKey::ApiVersions.code(), VERSION)
                 && frame.len() <= REQUEST_BYTES_MAX
         })?;
-        let tags = read_request_of::<ApiVersionsRequest>(frame.clone()).ok()?.unknown_tags;
-        if let Some(ticket) = tags.get(REDEEM_TAG) {
-            let address = tickets.take(ticket).map(|address| (REDEEM_TAG, address.to_string().into()));
+        let fields = read_request_of::<ApiVersionsRequest>(frame.clone()).ok()?.unknown_tags;
+        if let Some(ticket) = fields.read(tags::REDEEM_TICKET) {
+            let address =
+                tickets.take(&ticket).map(|address| (tags::REDEEM_TICKET, address.to_string().into()));
             return response(prefix.correlation_id, address).map(Reply::Now);
         }
-        let ticket = tags.get(TICKET_TAG).filter(|_| self.address.is_none())?.clone();
+        let ticket = fields.read(tags::TICKET).filter(|_| self.address.is_none())?;
         let (tickets, address) = (Arc::clone(tickets), Arc::clone(self.address.insert(Arc::default())));
         Some(Reply::Exclusive(Box::pin(async move {
             let accepted = tickets.redeem(ticket).await.and_then(|redeemed| address.set(redeemed).ok());
-            response(prefix.correlation_id, accepted.map(|()| (TICKET_TAG, Bytes::new())))
+            response(prefix.correlation_id, accepted.map(|()| (tags::TICKET, Bytes::new())))
         })))
     }
 }
 
-fn response(correlation_id: i32, field: Option<(u32, Bytes)>) -> Option<Response> {
+fn response(correlation_id: i32, field: Option<(tags::Tag<Bytes>, Bytes)>) -> Option<Response> {
     let mut response = ApiVersionsResponse::default();
     if let Some((tag, bytes)) = field {
-        response.unknown_tags.push(tag, bytes);
+        response.unknown_tags.set(tag, &bytes);
     }
     encode_response_of::<ApiVersionsRequest>(&response, VERSION, correlation_id)
         .ok()

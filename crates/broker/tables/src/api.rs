@@ -8,17 +8,18 @@ use client::admin::tables::{self, Action, PreviewRequest};
 use metadata::TableState;
 use model::{ApiError, ErrorCode};
 use node::api::{Api, ApiId, Listeners};
-use node::authorization::audit::{Change, Entry};
+use node::authorization::audit::Change;
 use node::caller::{Caller, CallerAccess};
-use node::clock;
 use node::context::denial;
+use node::json_calls::{decode, encode, unknown_operation};
 use node::newest_image::synchronize;
-use protocol::tables::{TablesRequest, TablesResponse, VERSION, operation};
+use protocol::JsonRequest as _;
+use protocol::tables::{TablesRequest, VERSION, operation};
 use security::acl::{CLUSTER_NAME, Operation, ResourceType};
 use supervisor::Task;
 
 use crate::history::{EARLIEST, LATEST, SNAPSHOT};
-use crate::host::{NodeCall, decode, encode};
+use crate::host::NodeCall;
 use crate::report::waiting_reason;
 use crate::{Tables, directory, preview};
 
@@ -26,7 +27,6 @@ use crate::{Tables, directory, preview};
 pub(crate) const API: &str = "Tables";
 /// After this long without a controller, a broker answers from the metadata that it has.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(1);
-const MESSAGE_CHARS_MAX: usize = 4_000;
 /// Tries at a change that the owner's commits overtake.
 const CHANGE_TRIES: usize = 5;
 /// A user's request is parsed before its topic is known, and so before it is authorized.
@@ -35,21 +35,10 @@ const USER_BODY_BYTES_MAX: usize = 64 << 10;
 pub(crate) fn declare(tables: &Arc<Tables>) -> Api {
     let api = Api::of(tables, ApiId::Tables, VERSION..=VERSION, |context, input| {
         context.answer_later(input, |context, request: TablesRequest| async move {
-            let is_node = context.authorization.is_none();
-            match Box::pin(Arc::clone(&context.service).serve(
-                request,
-                Caller::of(&context),
-                context.on_controller,
-                is_node,
-            ))
-            .await
-            {
-                Ok(body) => TablesResponse { body, ..TablesResponse::default() },
-                Err(ApiError { code, message }) => {
-                    let error_message = message.map(|text| format!("{text:.MESSAGE_CHARS_MAX$}").into());
-                    TablesResponse { error_code: code.code(), error_message, ..TablesResponse::default() }
-                }
-            }
+            let (service, caller) = (Arc::clone(&context.service), Caller::of(&context));
+            let served =
+                service.serve(request, caller, context.on_controller, context.authorization.is_none());
+            TablesRequest::response(Box::pin(served).await)
         })
     });
     api.on(Listeners::All).inline()
@@ -110,10 +99,7 @@ impl Tables {
                         .map_err(|error| ApiError::new(ErrorCode::UnknownServerError, error.to_string()))??,
                 )
             }
-            other => Err(ApiError::new(
-                ErrorCode::UnsupportedVersion,
-                format!("This broker does not know operation {other}."),
-            )),
+            other => Err(unknown_operation(other)),
         }
     }
 
@@ -192,24 +178,14 @@ impl Tables {
             ),
             _ => (Err(ErrorCode::UnsupportedVersion.into()), None),
         };
-        if let Some(audit) = &node.live.audit {
-            let mut entry = {
-                let access = CallerAccess::new(node, &caller, API);
-                let (event, error) = (
-                    access.event(operation, resource, is_allowed, reason),
-                    outcome.as_ref().err().map(|it| it.code.name()),
-                );
-                let entry = description
-                    .map(|description| Entry::of_change(clock::now(), &event, Change { description, error }));
-                if entry.is_none() {
-                    audit.note(&event);
-                }
-                entry
-            };
-            if entry.is_some() {
-                audit.changes.push(&mut entry).await;
-            }
-        }
+        let error = outcome.as_ref().err().map(|it| it.code.name());
+        let change = description.map(|description| Change { description, error });
+        let audited = CallerAccess::new(node, &caller, API).audit_change(
+            (operation, resource),
+            (is_allowed, reason),
+            change,
+        );
+        audited.await;
         match entry.owner.filter(|_| outcome.is_ok()) {
             Some(owner) if owner == node.node_id => self.wake(name).await,
             // Otherwise the owner begins at its next interval.

@@ -11,6 +11,7 @@ use metadata::{ConfigResource, ConfigResourceKind, MetadataImage, TableState};
 use model::BrokerId;
 use node::table_topics;
 use parking_lot::Mutex;
+use protocol::FeatureLevel;
 use supervisor::spawn_restarting;
 use tokio::sync::Notify;
 
@@ -145,7 +146,7 @@ fn start(host: &Arc<Host>, name: String, topic: Arc<str>, is_active: bool) -> Ar
 fn owner_of(image: &MetadataImage, name: &str, state: Option<&TableState>) -> Option<BrokerId> {
     let local = state.and_then(|state| state.local_broker);
     let able = image.brokers().filter(|it| {
-        it.is_active() && TableState::is_supported_by(it) && local.is_none_or(|id| id == it.id.0)
+        it.is_active() && it.has_level(FeatureLevel::TABLES) && local.is_none_or(|id| id == it.id.0)
     });
     able.map(|broker| broker.id).max_by_key(|id| {
         twox_hash::XxHash3_64::oneshot_with_seed(id.0.unsigned_abs().into(), name.as_bytes())

@@ -5,11 +5,13 @@ use std::time::Duration;
 
 use config::keys;
 use metadata::{LOCAL_TABLES_DIR, MetadataImage, TableState};
-use model::{ApiError, BrokerId, ErrorCode, Offset};
+use model::{ApiError, BrokerId, Offset};
 use network::file_work;
 use network::peer::PeerPool;
 use node::Node;
-use protocol::tables::{TablesRequest, TablesResponse, VERSION, operation};
+use node::json_calls::{self, encode};
+use protocol::JsonRequest as _;
+use protocol::tables::{TablesRequest, operation};
 use registry::Registry;
 use remote_store::FileStore;
 use schema_formats::Schema;
@@ -22,7 +24,7 @@ use tokio::sync::OnceCell;
 use crate::resources::Resources;
 use crate::rest::RestCatalog;
 
-const CONTROLLER_TIMEOUT: Duration = Duration::from_secs(15);
+const APPLY_TIMEOUT: Duration = Duration::from_secs(15);
 const FETCH_TIMEOUT: Duration = Duration::from_secs(10);
 const CALL_TIMEOUT: Duration = Duration::from_secs(2);
 
@@ -145,9 +147,8 @@ impl Host {
         let base = base.map(|base| (base.id.clone(), base.version));
         let request =
             request(&NodeCall::Swap { table: table.to_owned(), base, state: state.clone().map(Box::new) })?;
-        let offset =
-            result(&self.node.controller_channel.send(CONTROLLER_TIMEOUT, VERSION, &request).await?)?;
-        drop(tokio::time::timeout(CONTROLLER_TIMEOUT, self.node.controller.applied(Offset(offset))).await);
+        let offset = json_calls::to_controller(&self.node, &request).await?;
+        drop(tokio::time::timeout(APPLY_TIMEOUT, self.node.controller.applied(Offset(offset))).await);
         Ok(state)
     }
 
@@ -156,9 +157,7 @@ impl Host {
         broker: BrokerId,
         call: &NodeCall,
     ) -> Result<T, ApiError> {
-        let client = self.owners.broker(&self.node.image(), broker).ok_or(ErrorCode::BrokerNotAvailable)?;
-        let response = client.send(VERSION, &request(call)?).await;
-        result(&response.map_err(|error| ApiError::new(ErrorCode::NetworkException, error.to_string()))?)
+        json_calls::to_broker((&self.owners, &self.node.image()), broker, &request(call)?).await
     }
 }
 
@@ -168,26 +167,8 @@ pub(crate) fn is_waiting(image: &MetadataImage, broker: BrokerId, state: &TableS
     state.is_shared() && image.restored_brokers().get(&broker).is_some_and(|since| state.resumed_at < since.0)
 }
 
-pub(crate) fn encode(value: &impl Serialize) -> Result<bytes::Bytes, ApiError> {
-    serde_json::to_vec(value)
-        .map(Into::into)
-        .map_err(|error| ApiError::new(ErrorCode::UnknownServerError, error.to_string()))
-}
-
-pub(crate) fn decode<T: DeserializeOwned>(body: &[u8]) -> Result<T, ApiError> {
-    serde_json::from_slice(body)
-        .map_err(|error| ApiError::new(ErrorCode::InvalidRequest, format!("The body is invalid: {error}")))
-}
-
 fn request(call: &NodeCall) -> Result<TablesRequest, ApiError> {
-    Ok(TablesRequest { operation: operation::NODE, body: encode(call)?, ..TablesRequest::default() })
-}
-
-fn result<T: DeserializeOwned>(response: &TablesResponse) -> Result<T, ApiError> {
-    match ErrorCode::from_code(response.error_code) {
-        ErrorCode::None => decode(&response.body),
-        code => Err(ApiError { code, message: response.error_message.as_deref().map(str::to_owned) }),
-    }
+    Ok(TablesRequest::new(operation::NODE, encode(call)?))
 }
 
 struct RegistrySnapshot(Arc<schema_store::State>);

@@ -86,8 +86,7 @@ fn plan(recovery: &QuorumRecovery) -> Vec<String> {
         .topics()
         .flat_map(|topic| {
             let partitions = topic.partitions.iter().enumerate();
-            let elsewhere = partitions
-                .filter(|(_, partition)| !partition.isr.contains(&id) && !partition.elr.contains(&id));
+            let elsewhere = partitions.filter(|(_, partition)| !partition.is_electable(id));
             elsewhere.map(|(index, _)| format!("{}-{index}", topic.name))
         })
         .collect();

@@ -8,13 +8,10 @@ use protocol::Records;
 use protocol::messages::produce::{
     PartitionProduceData, PartitionProduceResponse, ProduceRequest, ProduceResponse, TopicProduceData,
 };
+use protocol::tags;
 
 use super::fan_out::{AtLeaders as _, Entries, by_topic};
 use crate::{ClientError, Cluster};
-
-/// Tagged field with the log start offset in requests and the log end offset in responses. See
-/// `docs/formats.md`.
-const COPIES_TAG: u32 = 20_000;
 
 /// Batches to append to one partition.
 #[derive(Clone, Debug)]
@@ -79,8 +76,7 @@ impl super::fan_out::AtLeaders for Appending {
                 records: Records::Bytes(copies.batches.clone()),
                 ..PartitionProduceData::default()
             };
-            let start = Bytes::copy_from_slice(&copies.log_start_offset.to_be_bytes());
-            partition.unknown_tags.push(COPIES_TAG, start);
+            partition.unknown_tags.set(tags::COPIES, &model::Offset(copies.log_start_offset));
             partition
         };
         let topics = by_topic(items.iter().map(|item| (&*item.0.topic, *item))).into_iter();
@@ -110,8 +106,7 @@ impl super::fan_out::AtLeaders for Appending {
     }
 
     fn answer(found: &Self::Entry, (copies, _): &Self::Item) -> Result<Appended, ClientError> {
-        let end = found.unknown_tags.get(COPIES_TAG).and_then(|field| field.as_ref().try_into().ok());
-        let end = end.map(i64::from_be_bytes);
+        let end = found.unknown_tags.read(tags::COPIES).map(|end| end.0);
         let what = || format!("imported records for {}-{}", copies.topic, copies.partition);
         match (ErrorCode::from_code(found.error_code), end) {
             (ErrorCode::None, Some(end)) => Ok(Appended::Until(end)),

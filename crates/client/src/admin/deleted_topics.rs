@@ -1,9 +1,10 @@
-//! Deleted topics that can still be restored. Only Ottla brokers support this.
+//! Deleted topics that can still be undeleted. Only Ottla brokers support this.
 
-use protocol::deleted_topics::{DELETED_ID_TAG, DeletedTopic, DeletedTopics, LIST_TAG};
+use protocol::deleted_topics::DeletedTopic;
 use protocol::messages::create_topics::{CreatableTopic, CreateTopicsRequest};
-use protocol::{Bytes, Message as _};
+use protocol::tags;
 
+use super::private::read_tag;
 use crate::{ClientError, Cluster};
 
 /// Lists the deleted topics that the caller may see. Returns `None` if the cluster does not keep deleted
@@ -14,18 +15,16 @@ use crate::{ClientError, Cluster};
 pub async fn list(cluster: &Cluster) -> Result<Option<Vec<DeletedTopic>>, ClientError> {
     // With `validate_only`, a broker that ignores the tagged field creates nothing.
     let mut request = CreateTopicsRequest { validate_only: true, ..CreateTopicsRequest::default() };
-    request.unknown_tags.push(LIST_TAG, Bytes::new());
+    request.unknown_tags.mark(tags::DELETED_TOPICS);
     let response = cluster.send_to_controller(&request).await?;
-    let Some(found) = response.unknown_tags.get(LIST_TAG) else { return Ok(None) };
-    let found = DeletedTopics::from_bytes(found.clone(), 0);
-    found.map(|found| Some(found.topics)).map_err(|error| ClientError::Invalid(error.to_string()))
+    Ok(read_tag(&response.unknown_tags, tags::DELETED_TOPICS)?.map(|found| found.topics))
 }
 
-/// Restores a topic, or only validates that if `validate_only` is set. Its partitions get leaders a few
+/// Undeletes a topic, or only validates that if `validate_only` is set. Its partitions get leaders a few
 /// seconds later, provided that a broker still has their files.
 ///
 /// # Errors
-/// The topic cannot be restored.
+/// The topic cannot be undeleted.
 pub async fn bring_back(
     cluster: &Cluster,
     topic: &DeletedTopic,
@@ -33,7 +32,7 @@ pub async fn bring_back(
 ) -> Result<(), ClientError> {
     // The request has no partitions, so no broker can mistake it for the creation of a new topic.
     let mut wanted = CreatableTopic { name: topic.name.clone(), ..CreatableTopic::default() };
-    wanted.unknown_tags.push(DELETED_ID_TAG, Bytes::copy_from_slice(&topic.topic_id.0));
+    wanted.unknown_tags.set(tags::UNDELETE, &topic.topic_id);
     let request =
         CreateTopicsRequest { topics: vec![wanted], validate_only, ..CreateTopicsRequest::default() };
     let response = cluster.send_to_controller(&request).await?;

@@ -1,9 +1,10 @@
 //! Previews of unclean leader elections. Only Ottla controllers support this.
 
-use protocol::Message as _;
 use protocol::messages::elect_leaders::ElectLeadersRequest;
-use protocol::unclean_election::{ElectionPreview, ElectionPreviews, PARTITIONS_MAX, PREVIEW_TAG};
+use protocol::tags;
+use protocol::unclean_election::{ElectionPreview, ElectionPreviews, PARTITIONS_MAX};
 
+use super::private::read_tag;
 use crate::{ClientError, Cluster};
 
 /// Returns, for each partition, the replica that an unclean election would choose and the log ends of all replicas. Returns `None`
@@ -15,7 +16,6 @@ pub async fn unclean(
     cluster: &Cluster,
     partitions: &[(String, i32)],
 ) -> Result<Option<Vec<ElectionPreview>>, ClientError> {
-    let invalid = |error: protocol::Error| ClientError::Invalid(error.to_string());
     let named = |(topic, partition): &(String, i32)| ElectionPreview {
         topic: topic.as_str().into(),
         partition: *partition,
@@ -28,11 +28,11 @@ pub async fn unclean(
         // The empty list keeps a controller that ignores the tagged field from electing anybody.
         let mut request =
             ElectLeadersRequest { topic_partitions: Some(Vec::new()), ..ElectLeadersRequest::default() };
-        request.unknown_tags.push(PREVIEW_TAG, wanted.to_bytes(0).map_err(invalid)?);
+        request.unknown_tags.set(tags::ELECTION_PREVIEWS, &wanted);
         let response = cluster.send_to_controller(&request).await?;
         ClientError::check(response.error_code, None, || "the election".to_owned())?;
-        let Some(found) = response.unknown_tags.get(PREVIEW_TAG) else { return Ok(None) };
-        previews.extend(ElectionPreviews::from_bytes(found.clone(), 0).map_err(invalid)?.partitions);
+        let Some(found) = read_tag(&response.unknown_tags, tags::ELECTION_PREVIEWS)? else { return Ok(None) };
+        previews.extend(found.partitions);
     }
     Ok(Some(previews))
 }

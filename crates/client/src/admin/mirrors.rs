@@ -156,12 +156,5 @@ pub async fn call<T: DeserializeOwned>(
     operation: i8,
     body: &impl Serialize,
 ) -> Result<T, ClientError> {
-    let invalid = |error: serde_json::Error| {
-        ClientError::Invalid(format!("invalid body in the Mirroring API: {error}"))
-    };
-    let body = serde_json::to_vec(body).map_err(invalid)?.into();
-    let response =
-        cluster.send(target, &MirroringRequest { operation, body, ..MirroringRequest::default() }).await?;
-    ClientError::check(response.error_code, response.error_message.as_deref(), || "mirroring".to_owned())?;
-    serde_json::from_slice(&response.body).map_err(invalid)
+    super::private::call::<MirroringRequest, T>(cluster, target, "mirroring", (operation, body)).await
 }

@@ -136,11 +136,5 @@ async fn call<T: DeserializeOwned>(
     operation: i8,
     body: &impl Serialize,
 ) -> Result<T, ClientError> {
-    let invalid =
-        |error: serde_json::Error| ClientError::Invalid(format!("invalid body in the Tables API: {error}"));
-    let body = serde_json::to_vec(body).map_err(invalid)?.into();
-    let response =
-        cluster.send(Target::Any, &TablesRequest { operation, body, ..TablesRequest::default() }).await?;
-    ClientError::check(response.error_code, response.error_message.as_deref(), || "table".to_owned())?;
-    serde_json::from_slice(&response.body).map_err(invalid)
+    super::private::call::<TablesRequest, T>(cluster, Target::Any, "table", (operation, body)).await
 }

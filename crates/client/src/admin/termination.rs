@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use bytes::Bytes;
 use model::ErrorCode;
 use protocol::messages::describe_transactions::TransactionState;
 use protocol::messages::init_producer_id::InitProducerIdRequest;
+use protocol::tags;
 use tokio::time::Instant;
 
 use super::transactions;
@@ -14,8 +14,6 @@ use crate::{ClientError, Cluster, CoordinatorKind};
 /// The states of a transaction that has begun and is not complete.
 pub const IN_PROGRESS: [&str; 3] = ["Ongoing", "PrepareCommit", "PrepareAbort"];
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
-/// Tagged field of InitProducerId with the transaction's start time. See `docs/formats.md`.
-const STARTED_TAG: u32 = 20_000;
 
 /// Identifies one transaction among the successive ones of a transactional id.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -107,9 +105,7 @@ async fn fence(cluster: &Cluster, id: &str, state: &TransactionState) -> Result<
         producer_epoch: state.producer_epoch,
         ..InitProducerIdRequest::default()
     };
-    request
-        .unknown_tags
-        .push(STARTED_TAG, Bytes::copy_from_slice(&state.transaction_start_time_ms.to_be_bytes()));
+    request.unknown_tags.set(tags::TRANSACTION_START, &model::Millis(state.transaction_start_time_ms));
     let response = cluster.send_to_coordinator(CoordinatorKind::Transaction, id, &request).await?;
     match ErrorCode::from_code(response.error_code) {
         // The first means that the abort has begun, and the second that another producer has taken over.

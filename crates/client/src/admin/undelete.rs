@@ -1,4 +1,4 @@
-//! Restores a deleted topic, and waits until its partitions are served.
+//! Undeletes a deleted topic, and waits until its partitions are served.
 
 use std::time::Duration;
 
@@ -20,7 +20,7 @@ pub enum Restoration {
     FilesGone,
 }
 
-/// Restores a topic with its records, configuration and group offsets.
+/// Undeletes a topic with its records, configuration and group offsets.
 ///
 /// # Errors
 /// The controller refuses or does not respond.
@@ -30,7 +30,7 @@ pub async fn restore(cluster: &Cluster, topic: &DeletedTopic) -> Result<Restorat
     if leaderless.is_empty() || usize::try_from(topic.partitions) != Ok(leaderless.len()) {
         return Ok(Restoration::Restored { leaderless });
     }
-    // Nothing was restored, so do not leave an empty topic behind.
+    // Nothing was undeleted, so do not leave an empty topic behind.
     topic_by_id::delete(cluster, &[(&*topic.name, topic.topic_id)]).await?;
     Ok(Restoration::FilesGone)
 }

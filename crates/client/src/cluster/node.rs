@@ -1,14 +1,13 @@
 //! One broker's connections and version negotiation.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use model::ErrorCode;
-use protocol::balancing::{self, BALANCING_API_KEY};
-use protocol::diagnostics::{self, DIAGNOSTICS_API_KEY};
-use protocol::messages::api_versions::{ApiVersionsRequest, ApiVersionsResponse};
-use protocol::mirroring::{self, MIRRORING_API_KEY};
-use protocol::schema_registry::{self, SCHEMA_REGISTRY_API_KEY, Support};
-use protocol::tables::{self, TABLES_API_KEY};
+use parking_lot::Mutex;
+use protocol::FeatureLevel;
+use protocol::messages::api_versions::{ApiVersion, ApiVersionsRequest, ApiVersionsResponse};
+use protocol::schema_registry::{SCHEMA_REGISTRY_API_KEY, Support};
 use tokio::sync::OnceCell;
 use transport::peer::{PeerClient, PeerError, PeerOptions};
 
@@ -41,16 +40,8 @@ pub(super) struct Node {
     quick: PeerClient,
     waiting: PeerClient,
     versions: OnceCell<ApiVersionsResponse>,
-    /// Set once the broker has said that it serves the schema registry. A refusal is not kept: an upgrade ends it.
-    has_registry: OnceCell<()>,
-    /// The same for the Diagnostics API.
-    has_diagnostics: OnceCell<()>,
-    /// The same for the Balancing API.
-    has_balancing: OnceCell<()>,
-    /// The same for the Mirroring API.
-    has_mirroring: OnceCell<()>,
-    /// The same for the Tables API.
-    has_tables: OnceCell<()>,
+    /// The private APIs that the broker has said that it serves. A refusal is not kept, because an upgrade ends it.
+    private_apis: Mutex<BTreeSet<i16>>,
 }
 
 impl Node {
@@ -68,11 +59,7 @@ impl Node {
             quick: PeerClient::new(options.clone()),
             waiting: PeerClient::new(options),
             versions: OnceCell::new(),
-            has_registry: OnceCell::new(),
-            has_diagnostics: OnceCell::new(),
-            has_balancing: OnceCell::new(),
-            has_mirroring: OnceCell::new(),
-            has_tables: OnceCell::new(),
+            private_apis: Mutex::default(),
         }
     }
 
@@ -89,40 +76,36 @@ impl Node {
         self.versions.get_or_try_init(|| self.ask_versions()).await
     }
 
-    /// Sends ApiVersions with the tagged field that `ask` adds. Returns `None` if the broker is too old for tagged fields.
-    async fn ask_for_support(
-        &self,
-        ask: fn(&mut ApiVersionsRequest),
-    ) -> Result<Option<ApiVersionsResponse>, ClientError> {
-        let api_versions =
-            self.versions().await?.api_keys.iter().find(|known| known.api_key == API_VERSIONS_KEY);
-        if api_versions.is_none_or(|known| known.max_version < TAGGED_API_VERSIONS) {
-            return Ok(None);
-        }
-        let mut request = versions_request();
-        ask(&mut request);
-        let response = self.quick.send(TAGGED_API_VERSIONS, &request).await;
-        response.map(Some).map_err(|error| ClientError::from_peer_error(error, self.address()))
-    }
-
-    /// Checks that the node serves a private API. Others close the connection when they receive it.
+    /// Checks that the node serves a private API, which it has from `level` on. Others close the connection when they receive it.
     async fn check_private_api(
         &self,
-        api: &'static str,
-        ask: fn(&mut ApiVersionsRequest),
-        is_supported: fn(&ApiVersionsResponse) -> bool,
+        (key, api): (i16, &'static str),
+        level: FeatureLevel,
     ) -> Result<(), ClientError> {
-        if self.ask_for_support(ask).await?.as_ref().is_some_and(is_supported) {
-            return Ok(());
+        let has_tags = |known: &ApiVersion| {
+            known.api_key == API_VERSIONS_KEY && known.max_version >= TAGGED_API_VERSIONS
+        };
+        let mut response = ApiVersionsResponse::default();
+        if self.versions().await?.api_keys.iter().any(has_tags) {
+            let mut request = versions_request();
+            FeatureLevel::ask(&mut request);
+            let sent = self.quick.send(TAGGED_API_VERSIONS, &request).await;
+            response = sent.map_err(|error| ClientError::from_peer_error(error, self.address()))?;
         }
-        let address = self.address().to_owned();
-        Err(ClientError::UnsupportedVersion { api, address, theirs: None })
+        if key == SCHEMA_REGISTRY_API_KEY {
+            self.check_registry(Support::of(&response))?;
+        } else if FeatureLevel::of(&response) < level {
+            return Err(ClientError::UnsupportedVersion {
+                api,
+                address: self.address().to_owned(),
+                theirs: None,
+            });
+        }
+        self.private_apis.lock().insert(key);
+        Ok(())
     }
 
-    /// Checks that the broker serves the schema registry's private API. Others close the connection when they receive it.
-    async fn check_registry(&self) -> Result<(), ClientError> {
-        let response = self.ask_for_support(schema_registry::ask_for_support).await?;
-        let support = response.as_ref().map_or(Support::Absent, Support::of);
+    fn check_registry(&self, support: Support) -> Result<(), ClientError> {
         let reason = match support {
             Support::Clients => return Ok(()),
             Support::BrokersOnly => "has its schema registry turned off (ottla.registry.listener=none)",
@@ -167,29 +150,11 @@ impl Node {
         let versions = self.versions().await?;
         let theirs = versions.api_keys.iter().find(|known| known.api_key == api.key);
         let mut theirs = theirs.map(|api| (api.min_version, api.max_version));
-        if api.key == SCHEMA_REGISTRY_API_KEY {
-            self.has_registry.get_or_try_init(|| Box::pin(self.check_registry())).await?;
-            theirs = Some((schema_registry::VERSION, schema_registry::VERSION));
-        } else if api.key == DIAGNOSTICS_API_KEY {
-            let (ask, is_supported) = (diagnostics::ask_for_support, diagnostics::is_supported);
-            let check = || Box::pin(self.check_private_api(api.name, ask, is_supported));
-            self.has_diagnostics.get_or_try_init(check).await?;
-            theirs = Some((diagnostics::VERSION, diagnostics::VERSION));
-        } else if api.key == BALANCING_API_KEY {
-            let (ask, is_supported) = (balancing::ask_for_support, balancing::is_supported);
-            let check = || Box::pin(self.check_private_api(api.name, ask, is_supported));
-            self.has_balancing.get_or_try_init(check).await?;
-            theirs = Some((balancing::VERSION, balancing::VERSION));
-        } else if api.key == MIRRORING_API_KEY {
-            let (ask, is_supported) = (mirroring::ask_for_support, mirroring::is_supported);
-            let check = || Box::pin(self.check_private_api(api.name, ask, is_supported));
-            self.has_mirroring.get_or_try_init(check).await?;
-            theirs = Some((mirroring::VERSION, mirroring::VERSION));
-        } else if api.key == TABLES_API_KEY {
-            let check =
-                || Box::pin(self.check_private_api(api.name, tables::ask_for_support, tables::is_supported));
-            self.has_tables.get_or_try_init(check).await?;
-            theirs = Some((tables::VERSION, tables::VERSION));
+        if let Some(level) = FeatureLevel::of_api(api.key) {
+            if !self.private_apis.lock().contains(&api.key) {
+                Box::pin(self.check_private_api((api.key, api.name), level)).await?;
+            }
+            theirs = Some((api.version_min, api.version_max));
         }
         let (min, max) = theirs.unwrap_or((0, -1));
         let client = if call_options.lane == Lane::Quick { &self.quick } else { &self.waiting };

@@ -35,7 +35,7 @@ pub enum Decoding {
     Schema,
     /// With its subject's latest schema, or as JSON text if there is none.
     Latest,
-    /// As JSON, with or without Kafka Connect's envelope, unless it has a schema id.
+    /// Plain JSON, with or without Kafka Connect's envelope. Data that starts with a schema id is decoded with that schema.
     Json,
     String,
     Bytes,

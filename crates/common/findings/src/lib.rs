@@ -9,7 +9,7 @@ mod node_report;
 
 pub use alerts::alert_rules;
 pub use finding::{Area, Check, Finding, Severity};
-pub use node_report::{NODE_REPORT_TAG, NodeReport};
+pub use node_report::NodeReport;
 
 /// A voter that the leader has not heard from for this long counts as down.
 pub const VOTER_SILENCE_MAX_MS: i64 = 10_000;

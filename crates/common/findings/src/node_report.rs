@@ -3,13 +3,10 @@
 //! That API goes to one broker and needs the Describe permission on the cluster, which suits the report. A broker that does not know
 //! the field ignores it.
 
-use protocol::Bytes;
+use protocol::{UnknownTags, tags};
 use serde::{Deserialize, Serialize};
 
 use crate::finding::Finding;
-
-/// Empty in the request; a [`NodeReport`] as JSON in the response.
-pub const NODE_REPORT_TAG: u32 = 20_000;
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NodeReport {
@@ -20,14 +17,14 @@ pub struct NodeReport {
 }
 
 impl NodeReport {
-    #[must_use]
-    pub fn encode(&self) -> Bytes {
+    /// Adds the report to the tagged fields of a response.
+    pub fn write(&self, fields: &mut UnknownTags) {
         // Serializing strings and integers cannot fail.
-        serde_json::to_vec(self).unwrap_or_default().into()
+        fields.set(tags::NODE_REPORT, &serde_json::to_vec(self).unwrap_or_default().into());
     }
 
     #[must_use]
-    pub fn decode(bytes: &[u8]) -> Option<Self> {
-        serde_json::from_slice(bytes).ok()
+    pub fn read(fields: &UnknownTags) -> Option<Self> {
+        serde_json::from_slice(&fields.read(tags::NODE_REPORT)?).ok()
     }
 }

@@ -21,7 +21,7 @@ mod verification;
 
 pub use client::{Encode, PeerClient, ResponseFuture};
 pub use identity::{BearerLogin, PeerLogin, PeerSecurity, TokenSource};
-pub use introduction::{Introducer, TICKET_TAG};
+pub use introduction::Introducer;
 pub use options::{ExpectedNode, PeerOptions};
 pub use traffic::PeerTraffic;
 pub use verification::{NODE_SOFTWARE_NAME, misdirected_connections};

@@ -39,7 +39,7 @@ use crate::published::Published;
 use crate::quorum::{BoxFuture, QuorumOptions};
 use crate::raft::{NodeOptions, RaftError, RaftNode, SnapshotOptions, voter_directory};
 
-/// A forward step of the wall clock shortens the time in which a deleted topic can be restored only after it has lasted this long,
+/// A forward step of the wall clock shortens the time in which a deleted topic can be undeleted only after it has lasted this long,
 /// as for log retention.
 pub const UNDELETE_STEP_DELAY_MS: i64 = 60 * 60 * 1000;
 
@@ -341,7 +341,7 @@ impl Controller {
         decided.await.unwrap_or_else(|error| vec![Err(error); topics.len()])
     }
 
-    /// Restores a deleted topic, or only validates the request. Its partitions have no leader yet on return,
+    /// Undeletes a deleted topic, or only validates the request. Its partitions have no leader yet on return,
     /// because the brokers must first find its files.
     ///
     /// # Errors

@@ -59,7 +59,7 @@ pub enum ExportError {
         "deleted topic {0} is being restored and its files have not been located yet: start the nodes, wait \
          until all its partitions have leaders, or delete it, and stop them"
     )]
-    TopicBeingRestored(Arc<str>),
+    TopicBeingUndeleted(Arc<str>),
     #[error(
         "the cluster has mirror {0}, whose topics Apache Kafka would make writable: start the nodes, promote or fail over its \
          topics, run `ottla mirror delete {0}`, and stop them"
@@ -107,7 +107,7 @@ impl MetadataExport {
         }
         // Kafka would create empty logs in place of the files that are still being searched for.
         if let Some(topic) = state.image.topics().find(|topic| is_any_replica_locating_log(topic)) {
-            return Err(ExportError::TopicBeingRestored(Arc::clone(&topic.name)));
+            return Err(ExportError::TopicBeingUndeleted(Arc::clone(&topic.name)));
         }
         if let Some((name, _)) = state.image.mirrors().next() {
             return Err(ExportError::HasMirror(Arc::clone(name)));
@@ -254,7 +254,7 @@ impl MetadataExport {
 /// refilled by replication anyway.
 fn is_any_replica_locating_log(topic: &TopicImage) -> bool {
     topic.partitions.iter().any(|partition| {
-        let mut counted_on = partition.isr.iter().chain(&partition.elr);
+        let mut counted_on = partition.electable();
         counted_on.any(|id| is_locating_log(partition, *id))
     })
 }

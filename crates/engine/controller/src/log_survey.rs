@@ -13,9 +13,9 @@
 
 use std::collections::BTreeMap;
 
-use bytes::Bytes;
 use metadata::{MetadataImage, PartitionImage};
 use model::{BrokerEpoch, BrokerId, LeaderEpoch, Offset, Uuid};
+use protocol::tags;
 use protocol::unclean_election::{LogEnd, PARTITIONS_MAX, ReplicaLog};
 use timebase::Monotonic;
 
@@ -25,9 +25,6 @@ use crate::partition_change::{is_locating_log, is_online};
 pub(crate) const OFFLINE_GRACE_MS: i64 = 5_000;
 /// Time that an election waits for a running broker's report. The broker may have to find or recover the log first.
 pub(crate) const REPORT_TIMEOUT_MS: i64 = 5 * 60 * 1000;
-
-/// Tagged field of [`LogEnd`]: the log start offset, as a big-endian `i64`.
-const LOG_START_TAG: u32 = 0;
 
 /// The leader epoch of a log's last record, and its end offset. A greater one has more committed records.
 type Position = (i32, i64);
@@ -79,12 +76,12 @@ struct Candidate {
 /// Adds the log start offset to a broker's report.
 #[must_use]
 pub fn with_log_start(mut report: LogEnd, start: Offset) -> LogEnd {
-    report.unknown_tags.push(LOG_START_TAG, Bytes::copy_from_slice(&start.0.to_be_bytes()));
+    report.unknown_tags.set(tags::LOG_START, &start);
     report
 }
 
 fn log_start(report: &LogEnd) -> Option<i64> {
-    report.unknown_tags.get(LOG_START_TAG)?.first_chunk().copied().map(i64::from_be_bytes)
+    report.unknown_tags.read(tags::LOG_START).map(|start| start.0)
 }
 
 impl LogSurvey {
@@ -258,7 +255,7 @@ fn is_active(image: &MetadataImage, id: BrokerId) -> bool {
 
 /// Returns whether a live replica that was complete when the topic was deleted is still searching for its files.
 fn complete_replica_may_return(image: &MetadataImage, partition: &PartitionImage) -> bool {
-    let mut had_everything = partition.isr.iter().chain(&partition.elr);
+    let mut had_everything = partition.electable();
     had_everything.any(|id| is_locating_log(partition, *id) && is_active(image, *id))
 }
 

@@ -75,7 +75,7 @@ fn is_clean_election(image: &MetadataImage, record: &MetadataRecord) -> Option<b
     let partition = image.topic_by_id(change.topic_id)?.partition(change.partition_id)?;
     let leader = Some(BrokerId(change.leader)).filter(|leader| leader.0 >= 0)?;
     let is_other = partition.leader != Some(leader);
-    is_other.then(|| partition.isr.contains(&leader) || partition.elr.contains(&leader))
+    is_other.then(|| partition.is_electable(leader))
 }
 
 #[cfg(test)]

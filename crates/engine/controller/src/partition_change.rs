@@ -9,18 +9,18 @@
 //!              leader replicas if the cluster has them enabled (KIP-966)
 //! reassignment completes when all new replicas are in the ISR; the old ones are then removed. One that lowers the
 //!              replication factor waits for all replicas that stay
-//! restore      a replica that is searching for a restored topic's files cannot lead, and leaves the ISR when another leads
+//! undelete      a replica that is searching for an undeleted topic's files cannot lead, and leaves the ISR when another leads
 //! ```
 //!
 //! Pure. The image must already include the command's changes to the brokers.
 
-use bytes::Bytes;
 use metadata::{
     ELIGIBLE_LEADER_REPLICAS_VERSION, LeaderRecoveryState, MetadataImage, MetadataRecord, MoveTerms,
-    PLACED_BY_OPERATOR_TAG, PartitionImage, effective_min_isr,
+    PartitionImage, effective_min_isr,
 };
 use model::{BrokerId, Uuid};
 use protocol::records::metadata::partition_change_record::PartitionChangeRecord;
+use protocol::tags;
 
 use crate::config_rules::ConfigRules;
 use crate::topic_rules::TopicRules;
@@ -247,7 +247,7 @@ impl<'a> PartitionChange<'a> {
         }
         let terms = self.changed_terms(&record);
         if self.is_placed_by_operator && (record != unchanged || terms.is_some()) {
-            record.unknown_tags.push(PLACED_BY_OPERATOR_TAG, Bytes::new());
+            record.unknown_tags.mark(tags::PLACED_BY_OPERATOR);
         }
         if let Some(terms) = terms {
             terms.write(&mut record.unknown_tags);
@@ -402,7 +402,7 @@ pub(crate) fn is_online(image: &MetadataImage, partition: &PartitionImage, id: B
     image.broker(id).is_some_and(|broker| broker.is_active() && broker.has_online(directory))
 }
 
-/// Returns whether the broker is still searching for the log of a deleted topic that is being restored.
+/// Returns whether the broker is still searching for the log of a deleted topic that is being undeleted.
 pub(crate) fn is_locating_log(partition: &PartitionImage, id: BrokerId) -> bool {
     partition.directory(id) == Some(Uuid::DELETED_DIR)
 }

@@ -7,6 +7,6 @@ pub struct TopicRules {
     pub min_insync_replicas: usize,
     /// `unclean.leader.election.enable`
     pub unclean_leader_election: bool,
-    /// How long the topic can be restored after deletion: at least `file.delete.delay.ms`.
+    /// How long the topic can be undeleted after deletion: at least `file.delete.delay.ms`.
     pub file_delete_delay_ms: i64,
 }

@@ -17,7 +17,7 @@ pub struct MetadataDelta {
     pub topics_created: Vec<Arc<TopicImage>>,
     pub topics_changed: Vec<TopicDelta>,
     pub topics_deleted: Vec<Arc<TopicImage>>,
-    /// Topics, deleted in this step or earlier, that can no longer be restored as they were. Nothing of them
+    /// Topics, deleted in this step or earlier, that can no longer be undeleted as they were. Nothing of them
     /// needs to be kept.
     pub topics_gone: Vec<Arc<TopicImage>>,
     /// Brokers that were registered, unregistered, fenced, unfenced or otherwise changed.

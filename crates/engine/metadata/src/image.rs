@@ -8,7 +8,7 @@ pub(crate) mod broker;
 pub(crate) mod client_quota;
 pub(crate) mod delegation_token;
 pub(crate) mod deleted_topic;
-pub(crate) mod flush_messages;
+pub(crate) mod feature_level;
 pub(crate) mod full_log_dirs;
 mod isr_admission;
 pub(crate) mod mirror;
@@ -60,7 +60,7 @@ pub struct MetadataImage {
     /// Holds the same topics as `topics_by_id`.
     pub(crate) topics_by_name: RedBlackTreeMapSync<Arc<str>, Arc<TopicImage>>,
     pub(crate) topics_by_id: HashTrieMapSync<Uuid, Arc<TopicImage>>,
-    /// Restorable deleted topics by id. None of them is in the maps above.
+    /// Kept deleted topics by id. None of them is in the maps above.
     pub(crate) deleted_topics: RedBlackTreeMapSync<Uuid, Arc<DeletedTopic>>,
     pub(crate) brokers: RedBlackTreeMapSync<BrokerId, Arc<BrokerImage>>,
     /// Resources with at least one config set.
@@ -155,13 +155,13 @@ impl MetadataImage {
         self.partition_count
     }
 
-    /// Returns a deleted topic that can still be restored.
+    /// Returns a deleted topic that can still be undeleted.
     #[must_use]
     pub fn deleted_topic(&self, id: Uuid) -> Option<&Arc<DeletedTopic>> {
         self.deleted_topics.get(&id)
     }
 
-    /// Iterates over the restorable deleted topics, in no particular order.
+    /// Iterates over the kept deleted topics, in no particular order.
     pub fn deleted_topics(&self) -> impl Iterator<Item = &Arc<DeletedTopic>> {
         self.deleted_topics.values()
     }
@@ -171,7 +171,7 @@ impl MetadataImage {
         self.deleted_topics.size()
     }
 
-    /// Returns a copy of the image without its restorable deleted topics.
+    /// Returns a copy of the image without its kept deleted topics.
     #[must_use]
     pub fn without_deleted_topics(&self) -> Self {
         Self { deleted_topics: RedBlackTreeMapSync::default(), ..self.clone() }

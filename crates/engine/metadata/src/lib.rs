@@ -24,8 +24,7 @@ pub use image::delegation_token::DelegationToken;
 pub use image::deleted_topic::{
     DeletedTopic, crash_in_deleted_topics, distrust_in_deleted_topics, forget_topics, remove_topic,
 };
-pub use image::flush_messages::{read_flush_messages, write_flush_messages};
-pub use image::full_log_dirs::{read_full_log_dirs, write_full_log_dirs};
+pub use image::feature_level::{level_features, level_of};
 pub use image::mirror::{
     Mirror, MirrorKey, MirrorPhase, MirrorStep, MirrorTopic, ProducerIdSwap, Promotion, StopPoint,
 };
@@ -35,9 +34,7 @@ pub use image::records::{topic_config_records, topic_records};
 pub use image::restored_brokers::{copied_data_feature, restored_brokers_record};
 pub use image::scram::ScramCredential;
 pub use image::table::{LOCAL_TABLES_DIR, TableState, TableTotals};
-pub use image::topic::{
-    LeaderRecoveryState, PLACED_BY_OPERATOR_TAG, PartitionImage, TopicImage, effective_min_isr,
-};
+pub use image::topic::{LeaderRecoveryState, PartitionImage, TopicImage, effective_min_isr};
 pub use image::{
     ELIGIBLE_LEADER_REPLICAS_VERSION, GROUP_VERSION, METADATA_VERSION, MetadataImage, PRODUCER_ID_BLOCK_SIZE,
     SHARE_VERSION, STREAMS_VERSION, TRANSACTION_VERSION,

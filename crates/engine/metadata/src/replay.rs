@@ -14,12 +14,13 @@ use protocol::records::metadata::{
     remove_topic_record::RemoveTopicRecord, topic_record::TopicRecord,
     user_scram_credential_record::UserScramCredentialRecord,
 };
+use protocol::tags;
 
 use crate::delta::{MetadataDelta, TopicDelta};
 use crate::image::broker::BrokerImage;
 use crate::image::client_quota::QuotaEntity;
 use crate::image::delegation_token::DelegationToken;
-use crate::image::deleted_topic::{DeletedTopic, crashed_broker, forgotten, kept_until, outdated_broker};
+use crate::image::deleted_topic::DeletedTopic;
 use crate::image::scram::ScramCredential;
 use crate::image::topic::{PartitionImage, TopicImage};
 use crate::image::{MetadataImage, acl};
@@ -276,7 +277,7 @@ impl Replay {
         if self.image.configs.remove_mut(&resource) {
             self.delta.configs_changed.insert(resource);
         }
-        match kept_until(record) {
+        match record.unknown_tags.read(tags::KEPT_UNTIL) {
             Some(until) => {
                 if let Some(by_name) = &mut self.deleted_by_name {
                     by_name.entry(Arc::clone(&last.name)).or_default().insert(id);
@@ -290,7 +291,7 @@ impl Replay {
     }
 
     fn forget_topics(&mut self, record: &NoOpRecord) {
-        for id in forgotten(record) {
+        for id in record.unknown_tags.read(tags::PURGED_TOPICS).unwrap_or_default() {
             let Some(deleted) = self.image.deleted_topics.get(&id).cloned() else { continue };
             self.image.deleted_topics.remove_mut(&id);
             self.delta.topics_gone.push(Arc::clone(&deleted.topic));
@@ -298,7 +299,7 @@ impl Replay {
     }
 
     fn distrust_in_deleted_topics(&mut self, record: &NoOpRecord) {
-        let Some(broker) = outdated_broker(record) else { return };
+        let Some(broker) = record.unknown_tags.read(tags::OUTDATED_BROKER) else { return };
         let has_eligible = self.image.feature_level(crate::ELIGIBLE_LEADER_REPLICAS_VERSION) > 0;
         for (id, deleted) in &self.image.deleted_topics.clone() {
             let changed = deleted
@@ -308,7 +309,7 @@ impl Replay {
     }
 
     fn crash_in_deleted_topics(&mut self, record: &NoOpRecord) {
-        let Some((broker, ids)) = crashed_broker(record) else { return };
+        let Some((broker, ids)) = record.unknown_tags.read(tags::CRASHED_BROKER) else { return };
         let has_eligible = self.image.feature_level(crate::ELIGIBLE_LEADER_REPLICAS_VERSION) > 0;
         for id in ids {
             let Some(deleted) = self.image.deleted_topics.get(&id) else { continue };

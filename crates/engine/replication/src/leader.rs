@@ -539,7 +539,7 @@ mod tests {
     }
 
     #[test]
-    fn pending_expansion_does_not_vouch_for_a_restarted_follower() {
+    fn pending_expansion_does_not_count_for_a_restarted_follower() {
         let mut leader = of_three(i64::MAX, 1);
         let _ = leader.replicas_changed(BrokerId(1), (ALL, ME, 1), Monotonic(1));
         assert_eq!(fetched(&mut leader, 2, 10, 2), [Effect::AlterIsr]);

@@ -174,7 +174,7 @@ impl ReplicaManager {
         }
     }
 
-    /// Deletes the logs of restorable topics that were deleted while this broker was down, or just before it
+    /// Deletes the logs of kept topics that were deleted while this broker was down, or just before it
     /// was killed. These logs are not strays. If a topic has no log here at all, it is unknown whether it
     /// ever had one.
     fn apply_missed_deletions(&self, image: &MetadataImage) -> bool {
@@ -321,7 +321,7 @@ impl ReplicaManager {
             if !image.replicas.contains(&self.host.node_id) && partition.release_log() {
                 gone.push(partition.id().clone());
             }
-            // A snapshot can hide that the topic was deleted and restored. The controller waits for this log's directory.
+            // A snapshot can hide that the topic was deleted and undeleted. The controller waits for this log's directory.
             if disposal == Disposal::KeepAsStray && image.directory(me) == Some(Uuid::DELETED_DIR) {
                 partition.release_log();
                 returning.push(partition.id().clone());
@@ -339,7 +339,7 @@ impl ReplicaManager {
         }
         // Do this only after adding the partitions: the search for their files skips unknown ones.
         if !returning.is_empty() {
-            self.host.log_manager.schedule_restore(&returning, topic.id);
+            self.host.log_manager.schedule_undelete(&returning, topic.id);
         }
         for partition in &gone {
             if disposal == Disposal::KeepAsStray {
@@ -352,12 +352,12 @@ impl ReplicaManager {
         !gone.is_empty()
     }
 
-    /// Returns whether the replica's log has to be restored from the files of its deleted topic.
+    /// Returns whether the replica's log has to be undeleted from the files of its deleted topic.
     fn is_returning(&self, id: &TopicPartition, topic_id: Uuid, image: &PartitionImage) -> bool {
         let (me, log_manager) = (self.host.node_id, &self.host.log_manager);
         let Some(dir) = image.directory(me) else { return false };
-        // A report of the log's directory from before the deletion can reach the controller after the restore.
-        let is_counted_on = image.partition_epoch > 0 && (image.isr.contains(&me) || image.elr.contains(&me));
+        // A report of the log's directory from before the deletion can reach the controller after the undelete.
+        let is_counted_on = image.partition_epoch > 0 && image.is_electable(me);
         let is_here = dir == Uuid::UNASSIGNED_DIR || log_manager.is_online(dir);
         dir == Uuid::DELETED_DIR || is_counted_on && is_here && log_manager.has_only_deleted_log(id, topic_id)
     }
@@ -422,7 +422,7 @@ impl ReplicaManager {
 }
 
 fn redundancy(partition: &PartitionImage, me: BrokerId) -> Redundancy {
-    let is_counted_on = partition.isr.contains(&me) || partition.elr.contains(&me);
+    let is_counted_on = partition.is_electable(me);
     match partition.replicas.len() {
         1 => Redundancy::OnlyReplica,
         _ if is_counted_on => Redundancy::InSync,

@@ -66,7 +66,7 @@ use retention::ClosedLogScan;
 pub use retention::RetentionPass;
 pub use stopped_dir::{StoppedDir, StoppedDirError};
 pub use trust::Redundancy;
-use undeleted::RestorableTopics;
+use undeleted::KeptTopics;
 use unreadable::Unreadable;
 
 /// The log directories, and the identity that they must have or are formatted with.
@@ -155,8 +155,8 @@ pub struct LogManager {
     deletions: Deletions,
     /// Directories with the suffix `-delete` that still exist.
     deleted: Mutex<Vec<PathBuf>>,
-    /// Deleted topics that can still be restored, whose directories are therefore kept.
-    kept: Mutex<RestorableTopics>,
+    /// Deleted topics that can still be undeleted, whose directories are therefore kept.
+    kept: Mutex<KeptTopics>,
     unreadable: Unreadable,
     /// Logs that are served although they have lost records.
     missing: Mutex<BTreeMap<TopicPartition, MissingRecords>>,
@@ -367,7 +367,7 @@ impl LogManager {
         refusing.filter(|dir| !dir.is_offline()).for_each(|dir| dir.refill_reserve());
     }
 
-    /// Removes the files of deleted logs, except those kept for restoring, and returns the number of logs
+    /// Removes the files of deleted logs, except those kept for undeleting, and returns the number of logs
     /// removed. Too slow for a serving thread.
     pub fn remove_deleted(&self) -> usize {
         self.finish_deletions();

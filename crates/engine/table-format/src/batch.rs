@@ -17,7 +17,7 @@ pub struct Batch {
     pub(crate) upserts: Upserts,
 }
 
-/// What a batch does to the keys of an upsert table.
+/// The changes that a batch makes to the keys of an upsert table.
 #[derive(Debug, Default)]
 pub(crate) struct Upserts {
     /// Each key's latest record, and its row unless it is a tombstone.

@@ -29,13 +29,19 @@ impl UnknownTags {
         self.0.is_none()
     }
 
+    /// Adds a field. The fields are kept in ascending order of their tags, which the encoding requires.
     pub fn push(&mut self, tag: u32, bytes: Bytes) {
         match &mut self.0 {
             None => self.0 = Some(Box::new(Tags { first: (tag, bytes), others: Vec::new() })),
             Some(tags) => {
                 // The default capacity of four would far exceed the budget charge.
                 tags.others.reserve_exact(usize::from(tags.others.is_empty()));
-                tags.others.push((tag, bytes));
+                let mut field = (tag, bytes);
+                let mut index = tags.others.partition_point(|(other, _)| *other <= tag);
+                if tag < tags.first.0 {
+                    (field, index) = (std::mem::replace(&mut tags.first, field), 0);
+                }
+                tags.others.insert(index, field);
             }
         }
     }

@@ -129,7 +129,7 @@ fn names_log(line: &str, log: &str) -> bool {
     line.contains(log) || log.rsplit_once('-').is_some_and(in_fields)
 }
 
-/// Returns whether a broker has found no files of this restored partition.
+/// Returns whether a broker has found no files of this undeleted partition.
 pub(crate) fn is_uncertain(topic: &str, partition: i32) -> bool {
     let field = format!("partition={topic}-{partition}");
     UNCERTAINTIES.lock().iter().any(|line| line.split(' ').any(|word| word == field))

@@ -38,7 +38,7 @@ pub(crate) async fn cluster(world: &World) {
     eventually("a healthy cluster", converged).await;
 }
 
-/// Like [`cluster`], and also waits until each topic that a workload deletes has been seen restored and in sync.
+/// Like [`cluster`], and also waits until each topic that a workload deletes has been seen undeleted and in sync.
 pub(crate) async fn cluster_and_deleted_topics(world: &World) {
     cluster(world).await;
     let names = world.deleted_topics.borrow().clone();

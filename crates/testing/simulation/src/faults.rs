@@ -178,7 +178,7 @@ impl Fault {
             Self::Process(ProcessFault::Churn) | Self::Disk(DiskFault::RestoredBackup) => {
                 world.nodes.len() > 1
             }
-            Self::Disk(DiskFault::Full) => !world.restores_topics.get(),
+            Self::Disk(DiskFault::Full) => !world.undeletes_topics.get(),
             _ => true,
         }
     }

@@ -79,7 +79,7 @@ async fn step<T>(name: &str, work: impl Future<Output = T>) -> T {
     timeout(STEP_TIME_MAX, work).await.unwrap_or_else(|_| panic!("{name} did not finish"))
 }
 
-/// Does what the manual says for a new or restored partition without a leader. All nodes are running, so no record may be lost.
+/// Does what the manual says for a new or undeleted partition without a leader. All nodes are running, so no record may be lost.
 async fn revive_partitions(world: Rc<World>) {
     // A broker with several directories reports where a replica is some time after it got it, and no client can tell when.
     let are_all_new = world.plan.log_dirs.len() > 1;

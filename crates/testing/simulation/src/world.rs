@@ -39,8 +39,8 @@ pub(crate) struct World {
     pub(crate) has_damaged_file: Cell<bool>,
     /// A workload has a checked partition with fewer than three replicas.
     pub(crate) has_few_replicas: Cell<bool>,
-    /// A workload restores deleted topics, whose files a full disk would remove.
-    pub(crate) restores_topics: Cell<bool>,
+    /// A workload undeletes deleted topics, whose files a full disk would remove.
+    pub(crate) undeletes_topics: Cell<bool>,
     /// The topics that it has tried to delete.
     pub(crate) deleted_topics: RefCell<BTreeSet<&'static str>>,
     /// A workload leaves topics deleted for long. Nothing replaces their lost replicas meanwhile.
@@ -75,7 +75,7 @@ impl World {
             is_disk_loss_claimed: Cell::new(false),
             has_damaged_file: Cell::new(false),
             has_few_replicas: Cell::new(false),
-            restores_topics: Cell::new(false),
+            undeletes_topics: Cell::new(false),
             deleted_topics: RefCell::default(),
             keeps_topics_deleted: Cell::new(false),
             registers_schemas: Cell::new(false),
@@ -123,9 +123,9 @@ impl World {
         timeout(duration, self.repair.notified()).await.unwrap_or_default();
     }
 
-    /// Pauses a client. The restore of a topic may end the pause, so that the next request races with the work that it causes.
+    /// Pauses a client. The undelete of a topic may end the pause, so that the next request races with the work that it causes.
     pub(crate) async fn linger(&self, ms: RangeInclusive<u64>) {
-        if self.restores_topics.get() && !one_in(3) {
+        if self.undeletes_topics.get() && !one_in(3) {
             drop(timeout(millis(ms), history::after_message("topic restored")).await);
             pause(0..=pick(&[0, 10, 50])).await;
         } else {

@@ -173,14 +173,7 @@ pub fn encode_request<Q: Message>(
 
 fn decode_response<R: Message>(frame: &Bytes, api_key: i16, version: i16) -> protocol::wire::Result<R> {
     let mut input = Decoder::new(frame.clone());
-    let private_apis = [
-        protocol::schema_registry::SCHEMA_REGISTRY_API_KEY,
-        protocol::diagnostics::DIAGNOSTICS_API_KEY,
-        protocol::balancing::BALANCING_API_KEY,
-        protocol::mirroring::MIRRORING_API_KEY,
-        protocol::tables::TABLES_API_KEY,
-    ];
-    let of_private_api = i16::from(private_apis.contains(&api_key));
+    let of_private_api = i16::from(protocol::FeatureLevel::of_api(api_key).is_some());
     let header_version =
         ApiKey::from_code(api_key).map_or(of_private_api, |key| key.response_header_version(version));
     ResponseHeader::read(&mut input, header_version)?;

@@ -41,7 +41,7 @@ pub(crate) enum TopicVerb {
     /// Delete topics with all their records
     #[command(visible_alias = "rm", after_help = "Examples:\n  ottla topic delete orders --dry-run")]
     Delete(delete::DeleteArgs),
-    /// Restore a deleted topic with its records, configuration and group offsets, within its file.delete.delay.ms
+    /// Undelete a deleted topic with its records, configuration and group offsets, within its file.delete.delay.ms
     #[command(after_help = "Examples:\n  ottla topic undelete --list\n  ottla topic undelete orders")]
     Undelete(undelete::UndeleteArgs),
     /// Add partitions to a topic; this changes the partition that a key maps to

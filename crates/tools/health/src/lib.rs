@@ -14,9 +14,7 @@ mod inspect;
 mod rules;
 mod snapshot;
 
-pub use findings::{
-    Area, Check, Finding, NODE_REPORT_TAG, NodeReport, Severity, VOTER_SILENCE_MAX_MS, alert_rules, checks,
-};
+pub use findings::{Area, Check, Finding, NodeReport, Severity, VOTER_SILENCE_MAX_MS, alert_rules, checks};
 pub use inspect::inspect;
 pub use rules::{
     Problem, blocked_groups, by_cause, evaluate, offline_partitions, under_replicated_partitions,

@@ -7,14 +7,14 @@ use client::admin::{balancing, partitions, quorum};
 use client::{ClientError, Cluster, Metadata, Target, Topic, Topics, now_ms};
 use futures_util::future::{join_all, select_ok};
 use model::{BrokerId, ErrorCode};
-use protocol::Bytes;
 use protocol::balancing::NodeProgress;
 use protocol::messages::describe_cluster::{DescribeClusterBroker, DescribeClusterRequest};
 use protocol::messages::describe_configs::{DescribeConfigsRequest, DescribeConfigsResource};
 use protocol::messages::describe_log_dirs::{DescribeLogDirsRequest, DescribeLogDirsResult};
 use protocol::messages::describe_quorum::ResponsePartitionData;
+use protocol::tags;
 
-use crate::{NODE_REPORT_TAG, NodeReport};
+use crate::NodeReport;
 
 const TOPIC_RESOURCE: i8 = 2;
 const TOPICS_PER_REQUEST: usize = 1000;
@@ -219,10 +219,10 @@ pub async fn fenced_brokers(cluster: &Cluster) -> Result<Vec<DescribeClusterBrok
 async fn probe(cluster: &Cluster, id: BrokerId) -> Result<BrokerState, ClientError> {
     let mut request =
         DescribeLogDirsRequest { topics: Some(Vec::new()), ..DescribeLogDirsRequest::default() };
-    request.unknown_tags.push(NODE_REPORT_TAG, Bytes::new());
+    request.unknown_tags.mark(tags::NODE_REPORT);
     let response = cluster.send_to(id, &request).await?;
     ClientError::check(response.error_code, None, || format!("broker {id}"))?;
-    let report = response.unknown_tags.get(NODE_REPORT_TAG).and_then(|bytes| NodeReport::decode(bytes));
+    let report = NodeReport::read(&response.unknown_tags);
     let clock_offset_ms = report.as_ref().map(|report| report.time_ms.saturating_sub(now_ms()));
     Ok(BrokerState { log_dirs: response.results, report, clock_offset_ms })
 }

@@ -120,7 +120,7 @@ min.insync.replicas: {{ ternary 2 1 (ge $brokers 3) | quote }}
 
 {{/*
 The mapping rules of a client listener with mutual TLS. Takes the values and the listener's name. The nodes' subject is a super user, but
-only the inter-node CA may vouch for it, so a client with that subject gets another name. So does one whose subject contains it, if
+only the inter-node CA may sign it, so a client with that subject gets another name. So does one whose subject contains it, if
 other rules could shorten it.
 */}}
 {{- define "ottla.clientMappingRules" -}}

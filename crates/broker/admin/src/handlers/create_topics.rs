@@ -5,7 +5,7 @@
 //! - Version 6 (KIP-599): requests that exceed the client's quota are rejected.
 //! - Version 7 (KIP-516): topic ids.
 //!
-//! Responds once the topics are committed and this broker serves them. Ottla's own tagged fields restore
+//! Responds once the topics are committed and this broker serves them. Ottla's own tagged fields undelete
 //! deleted topics (`undelete.rs`).
 
 mod undelete;

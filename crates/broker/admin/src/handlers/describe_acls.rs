@@ -6,7 +6,6 @@
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
-use bytes::Bytes;
 use model::ErrorCode;
 use network::connection::Reply;
 use node::context::RequestContext;
@@ -14,12 +13,10 @@ use protocol::Decoder;
 use protocol::messages::describe_acls::{
     AclDescription, DescribeAclsRequest, DescribeAclsResource, DescribeAclsResponse,
 };
+use protocol::tags;
 use security::acl::{Acl, AclFilter};
 
 pub(super) const VERSIONS: RangeInclusive<i16> = 1..=3;
-/// Empty in the request. In the response, `allow.everyone.if.no.acl.found` as one byte, followed by
-/// `super.users`.
-pub const SETTINGS_TAG: u32 = 20_000;
 
 pub(super) fn handle(context: &RequestContext, input: Decoder) -> protocol::wire::Result<Reply> {
     let request: DescribeAclsRequest = context.decode(input)?;
@@ -46,11 +43,10 @@ pub(super) fn handle(context: &RequestContext, input: Decoder) -> protocol::wire
         matching.map(|(_, acl)| &**acl)
     });
     let mut response = DescribeAclsResponse { resources: resources(found), ..Default::default() };
-    if request.unknown_tags.get(SETTINGS_TAG).is_some() {
+    if request.unknown_tags.has(tags::AUTHORIZER_SETTINGS) {
         let authorizer = &authorization.authorizer;
-        let mut settings = vec![u8::from(authorizer.allows_everyone_without_acl())];
-        settings.extend_from_slice(authorizer.super_users().as_bytes());
-        response.unknown_tags.push(SETTINGS_TAG, Bytes::from(settings));
+        let settings = (authorizer.allows_everyone_without_acl(), authorizer.super_users().into());
+        response.unknown_tags.set(tags::AUTHORIZER_SETTINGS, &settings);
     }
     Ok(context.reply(&response))
 }

@@ -17,8 +17,9 @@ use node::responses::response_budget::ResponseBudget;
 use protocol::messages::elect_leaders::{
     ElectLeadersRequest, ElectLeadersResponse, PartitionResult, ReplicaElectionResult,
 };
-use protocol::unclean_election::{ElectionPreview, ElectionPreviews, PARTITIONS_MAX, PREVIEW_TAG};
-use protocol::{Bytes, Decoder, Message as _, Str};
+use protocol::tags;
+use protocol::unclean_election::{ElectionPreview, ElectionPreviews, PARTITIONS_MAX};
+use protocol::{Decoder, Str};
 
 pub(super) const VERSIONS: RangeInclusive<i16> = 0..=2;
 /// Estimated memory for one partition while it is processed and answered, without its topic's name.
@@ -29,10 +30,10 @@ pub(super) fn handle(context: RequestContext, input: Decoder) -> protocol::wire:
 }
 
 async fn elect(context: RequestContext, request: ElectLeadersRequest) -> ElectLeadersResponse {
-    if let Some(wanted) = request.unknown_tags.get(PREVIEW_TAG) {
+    if request.unknown_tags.has(tags::ELECTION_PREVIEWS) {
         let mut response = ElectLeadersResponse::default();
-        match preview(&context, wanted.clone()).await {
-            Ok(previews) => response.unknown_tags.push(PREVIEW_TAG, previews),
+        match preview(&context, request.unknown_tags.read(tags::ELECTION_PREVIEWS)).await {
+            Ok(previews) => response.unknown_tags.set(tags::ELECTION_PREVIEWS, &previews),
             Err(error) => response.error_code = error.code(),
         }
         return response;
@@ -76,16 +77,17 @@ async fn elect(context: RequestContext, request: ElectLeadersRequest) -> ElectLe
     ElectLeadersResponse { replica_election_results: results.collect(), ..ElectLeadersResponse::default() }
 }
 
-async fn preview(context: &RequestContext, wanted: Bytes) -> Result<Bytes, ErrorCode> {
-    let wanted = ElectionPreviews::from_bytes(wanted, 0).ok();
+async fn preview(
+    context: &RequestContext,
+    wanted: Option<ElectionPreviews>,
+) -> Result<ElectionPreviews, ErrorCode> {
     let wanted =
         wanted.filter(|it| it.partitions.len() <= PARTITIONS_MAX).ok_or(ErrorCode::InvalidRequest)?;
     let id = |it: &ElectionPreview| (truncate_topic_name(&it.topic).to_owned(), it.partition);
     let wanted: Vec<_> = wanted.partitions.iter().map(id).collect();
     let partitions =
         context.node.controller.preview_unclean_elections(&wanted).await.map_err(|error| error.code)?;
-    let previews = ElectionPreviews { partitions, ..ElectionPreviews::default() };
-    previews.to_bytes(0).map_err(|_| ErrorCode::UnknownServerError)
+    Ok(ElectionPreviews { partitions, ..ElectionPreviews::default() })
 }
 
 fn all(context: &RequestContext) -> Vec<(Str, Vec<i32>)> {

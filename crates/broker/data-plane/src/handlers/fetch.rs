@@ -34,7 +34,6 @@ use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::time::Duration;
 
-use bytes::Bytes;
 use config::keys;
 use model::{BrokerEpoch, BrokerId, ErrorCode, Offset, clamp};
 use network::compute::Lane;
@@ -49,6 +48,7 @@ use protocol::Decoder;
 use protocol::messages::fetch::{
     FetchPartition, FetchRequest, FetchResponse, FetchableTopicResponse, NodeEndpoint, PartitionData,
 };
+use protocol::tags;
 use protocol::{Str, UnknownTags};
 use replication::{FetchIsolation, Partition, PartitionRead, Watch};
 use security::acl;
@@ -57,7 +57,6 @@ use timebase::Monotonic;
 use tokio::time::Instant;
 
 use crate::fetch_session::{FetchContext, FetchKey, FetchMetadata, FetchParams, SessionPartition};
-use crate::replica_fetchers::{DURABLE_END_TAG, REPORT_TAG};
 use memory_permit::MemoryWait;
 use read::{Limits, ReadOutcome};
 use scan::{PartitionResult, ScanResults};
@@ -76,11 +75,12 @@ const KEPT_PARTITIONS_MIN: usize = 8;
 
 pub(super) fn handle(context: Context, input: Decoder) -> protocol::wire::Result<Reply> {
     let request: FetchRequest = context.decode(input)?;
-    if request.unknown_tags.get(protocol::damaged_records::COPY_TAG).is_some() {
+    if request.unknown_tags.has(tags::COPY) {
         return Ok(copy::handle(context, &request));
     }
-    if let Some(entries) = request.unknown_tags.get(REPORT_TAG).filter(|entries| !entries.is_empty()) {
-        return Ok(report::handle(&context, &request, entries));
+    if let Some(entries) = request.unknown_tags.read(tags::DURABLE_ENDS).filter(|entries| !entries.is_empty())
+    {
+        return Ok(report::handle(&context, &request, &entries));
     }
     if !is_isolation_level(request.isolation_level) {
         return Ok(context.reply(&refused_all(context.api_version, &request)));
@@ -228,8 +228,7 @@ fn isolation(request: &FetchRequest) -> FetchIsolation {
 
 /// Returns the end of a follower's fsynced log. Without the tagged field, nothing counts as fsynced.
 fn durable_end(requested: &FetchPartition) -> Offset {
-    let tag = requested.unknown_tags.get(DURABLE_END_TAG).and_then(|bytes| bytes.first_chunk::<8>());
-    tag.map_or(Offset::NONE, |bytes| Offset(i64::from_be_bytes(*bytes)))
+    requested.unknown_tags.read(tags::DURABLE_END).unwrap_or(Offset::NONE)
 }
 
 /// Returns the follower's broker id and epoch, or `None` for a consumer.
@@ -280,7 +279,7 @@ impl Fetch {
         let is_watching = session.is_kept;
         let takes_reports = session.is_from_follower
             && session.session_id != 0
-            && request.unknown_tags.get(REPORT_TAG).is_some();
+            && request.unknown_tags.has(tags::DURABLE_ENDS);
         let (round, memory_wait) = (ScanResults::default(), MemoryWait::default());
         let polled = Duration::ZERO;
         Self {
@@ -454,7 +453,7 @@ impl Fetch {
         let mut response =
             FetchResponse { session_id: self.session.session_id, responses, ..Default::default() };
         if self.takes_reports {
-            response.unknown_tags.push(REPORT_TAG, Bytes::new());
+            response.unknown_tags.mark(tags::DURABLE_ENDS);
         }
         if self.context.api_version >= 16 {
             fill_endpoints(&self.context, &mut response);

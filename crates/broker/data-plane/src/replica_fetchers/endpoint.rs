@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use bytes::{BufMut as _, Bytes};
+use bytes::Bytes;
 use config::{Config, keys};
 use indexmap::IndexMap;
 use model::{BrokerEpoch, BrokerId, ErrorCode, LeaderEpoch, Offset, Uuid, clamp};
@@ -12,12 +12,12 @@ use node::live_configs::LiveConfigs;
 use protocol::messages::fetch::{
     FetchPartition, FetchRequest, FetchResponse, FetchTopic, ForgottenTopic, PartitionData, ReplicaState,
 };
+use protocol::tags;
 use protocol::{Records, UnknownTags};
 use replication::fetcher::{Answer, DurableEndReporter, EndpointError, PartitionKey};
 use replication::{Fetched, LeaderEndpoint, LeaderOffsets, PartitionFetch};
 use tokio::time::Instant;
 
-use super::{DURABLE_END_TAG, REPORT_ENTRY_LEN, REPORT_TAG};
 use crate::fetch_session::{FINAL_EPOCH, INITIAL_EPOCH};
 
 /// The first Fetch version with both the follower's broker epoch and topic ids.
@@ -93,10 +93,9 @@ struct Sender {
 }
 
 impl Sender {
-    fn request(self, report: Bytes) -> FetchRequest {
+    fn request(self, durable_ends: &[(PartitionKey, Offset)]) -> FetchRequest {
         let Self { replica: (id, epoch), session_id, session_epoch } = self;
-        let mut unknown_tags = UnknownTags::default();
-        unknown_tags.push(REPORT_TAG, report);
+        let unknown_tags = UnknownTags::of(tags::DURABLE_ENDS, &durable_ends.to_vec());
         let replica_state =
             ReplicaState { replica_id: id.0, replica_epoch: epoch.0, ..ReplicaState::default() };
         FetchRequest { replica_state, session_id, session_epoch, unknown_tags, ..FetchRequest::default() }
@@ -108,13 +107,7 @@ struct Reporter(Arc<PeerClient>, Sender);
 
 impl DurableEndReporter for Reporter {
     async fn report(&self, durable_ends: &[(PartitionKey, Offset)]) -> bool {
-        let mut entries = Vec::with_capacity(durable_ends.len() * REPORT_ENTRY_LEN);
-        for ((topic_id, partition), durable_end) in durable_ends {
-            entries.put_u128(topic_id.as_u128());
-            entries.put_i32(*partition);
-            entries.put_i64(durable_end.0);
-        }
-        self.0.send_one_way(VERSION, &self.1.request(entries.into())).await.is_ok()
+        self.0.send_one_way(VERSION, &self.1.request(durable_ends)).await.is_ok()
     }
 }
 
@@ -214,7 +207,7 @@ impl PeerEndpoint {
             max_bytes: self.settings.max_bytes,
             topics,
             forgotten_topics_data: forgotten_topics.into_values().collect(),
-            ..self.sender().request(Bytes::new())
+            ..self.sender().request(&[])
         }
     }
 
@@ -224,9 +217,7 @@ impl PeerEndpoint {
 
     fn partition(&self, fetch: &PartitionFetch) -> FetchPartition {
         let position = fetch.position;
-        let mut unknown_tags = UnknownTags::default();
-        let durable_end = position.durable_end.0.to_be_bytes();
-        unknown_tags.push(DURABLE_END_TAG, Bytes::copy_from_slice(&durable_end));
+        let unknown_tags = UnknownTags::of(tags::DURABLE_END, &position.durable_end);
         FetchPartition {
             partition: fetch.key.1,
             current_leader_epoch: position.leader_epoch.0,
@@ -240,7 +231,7 @@ impl PeerEndpoint {
     }
 
     fn note_session(&mut self, response: &FetchResponse) {
-        self.takes_reports = response.session_id != 0 && response.unknown_tags.get(REPORT_TAG).is_some();
+        self.takes_reports = response.session_id != 0 && response.unknown_tags.has(tags::DURABLE_ENDS);
         if response.session_id == 0 {
             (self.session_id, self.session_epoch) = (0, INITIAL_EPOCH);
             return;

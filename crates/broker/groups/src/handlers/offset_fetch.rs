@@ -82,7 +82,7 @@ fn limit_repeats(mut groups: Vec<OffsetFetchRequestGroup>) -> Vec<OffsetFetchReq
     groups
 }
 
-/// Names of the deleted topics that can still be restored, collected on first use.
+/// Names of the deleted topics that can still be undeleted, collected on first use.
 type DeletedNames<'a> = OnceCell<HashSet<&'a str>>;
 
 /// The request for one group.

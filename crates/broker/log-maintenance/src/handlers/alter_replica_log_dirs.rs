@@ -11,12 +11,13 @@ use std::sync::Arc;
 
 use model::ErrorCode;
 use node::responses::entries::truncate_topic_name;
-use protocol::damaged_records::{DamagedRanges, RANGES_MAX, SKIP_TAG};
+use protocol::Str;
+use protocol::damaged_records::RANGES_MAX;
 use protocol::messages::alter_replica_log_dirs::{
     AlterReplicaLogDirPartitionResult, AlterReplicaLogDirTopicResult, AlterReplicaLogDirsRequest,
     AlterReplicaLogDirsResponse,
 };
-use protocol::{Bytes, Message as _, Str};
+use protocol::tags;
 use storage::log_manager::LogDir;
 
 use crate::Context;
@@ -46,17 +47,15 @@ pub(super) fn handle(context: &Context, request: AlterReplicaLogDirsRequest) -> 
         ..AlterReplicaLogDirTopicResult::default()
     });
     let mut response = AlterReplicaLogDirsResponse { results: results.collect(), ..Default::default() };
-    if let Some(ranges) = request.unknown_tags.get(SKIP_TAG) {
-        response.unknown_tags.push(SKIP_TAG, skip_damaged(context, ranges.clone()).unwrap_or_default());
+    let named = request.unknown_tags.read(tags::SKIP_DAMAGED);
+    if let Some(mut named) = named.filter(|it| it.ranges.len() <= RANGES_MAX) {
+        context.service.scrubbing.skip(&mut named.ranges);
+        response.unknown_tags.set(tags::SKIP_DAMAGED, &named);
+    } else if request.unknown_tags.has(tags::SKIP_DAMAGED) {
+        // An empty field tells the client that its list was invalid.
+        response.unknown_tags.mark(tags::SKIP_DAMAGED);
     }
     response
-}
-
-/// Returns the ranges with their new states, or `None` if the request is invalid.
-fn skip_damaged(context: &Context, ranges: Bytes) -> Option<Bytes> {
-    let mut named = DamagedRanges::from_bytes(ranges, 0).ok().filter(|it| it.ranges.len() <= RANGES_MAX)?;
-    context.service.scrubbing.skip(&mut named.ranges);
-    named.to_bytes(0).ok()
 }
 
 fn find<'a>(context: &'a Context, path: &str) -> Result<&'a Arc<LogDir>, ErrorCode> {

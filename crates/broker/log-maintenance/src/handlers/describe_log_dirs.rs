@@ -9,16 +9,15 @@ use std::collections::{BTreeMap, HashMap};
 use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 
-use findings::NODE_REPORT_TAG;
 use indexmap::IndexSet;
 use model::{ErrorCode, Millis, Offset, clamp};
 use node::clock;
-use protocol::Message as _;
-use protocol::damaged_records::{DamagedRanges, LIST_TAG, RANGES_MAX};
+use protocol::damaged_records::{DamagedRanges, RANGES_MAX};
 use protocol::messages::describe_log_dirs::{
     DescribeLogDirsPartition, DescribeLogDirsRequest, DescribeLogDirsResponse, DescribeLogDirsResult,
     DescribeLogDirsTopic,
 };
+use protocol::tags;
 use replication::{Partition, Topic};
 use storage::log_manager::LogDir;
 
@@ -44,14 +43,14 @@ pub(super) fn handle(context: &Context, request: DescribeLogDirsRequest) -> Desc
     });
     let mut response =
         DescribeLogDirsResponse { results: results.collect(), ..DescribeLogDirsResponse::default() };
-    if request.unknown_tags.get(NODE_REPORT_TAG).is_some() {
-        response.unknown_tags.push(NODE_REPORT_TAG, context.service.node_report().encode());
+    if request.unknown_tags.has(tags::NODE_REPORT) {
+        context.service.node_report().write(&mut response.unknown_tags);
     }
-    if let Some(topic) = request.unknown_tags.get(LIST_TAG) {
+    if let Some(topic) = request.unknown_tags.read(tags::DAMAGED_TOPIC) {
         let all = context.service.scrubbing.damaged_ranges().into_iter();
         let ranges = all.filter(|range| range.topic.as_bytes() == &topic[..]).take(RANGES_MAX).collect();
         let ranges = DamagedRanges { ranges, ..DamagedRanges::default() };
-        response.unknown_tags.push(LIST_TAG, ranges.to_bytes(0).unwrap_or_default());
+        response.unknown_tags.set(tags::DAMAGED_RANGES, &ranges);
     }
     response
 }

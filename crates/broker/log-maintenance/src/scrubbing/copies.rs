@@ -9,7 +9,8 @@ use model::{Batches, BrokerId, ErrorCode, LeaderEpoch, Offset};
 use network::peer::PeerPool;
 use node::Node;
 use node::log_tail::{FETCH_VERSION, Position, fetch_request};
-use protocol::damaged_records::{COPY_TAG, state};
+use protocol::damaged_records::state;
+use protocol::tags;
 use protocol::{Bytes, Records};
 use replication::{PartitionError, RemoteReadRequest};
 use storage::scrub::{Copies, RepairError, check_copy};
@@ -123,7 +124,7 @@ impl CopyFinder {
         let wanted = Position::at(offset).fetch_partition(log.partition().partition, LeaderEpoch::NONE);
         let mut request = fetch_request(topic, vec![wanted]);
         // An older broker ignores the tag, and serves the request as a consumer's.
-        request.unknown_tags.push(COPY_TAG, Bytes::new());
+        request.unknown_tags.mark(tags::COPY);
         let response = client.send(FETCH_VERSION, &request).await.map_err(|_| Miss::Unreachable)?;
         let data = response.responses.into_iter().flat_map(|topic| topic.partitions).next();
         match data.map(|data| (ErrorCode::from_code(data.error_code), data.records)) {

@@ -19,9 +19,7 @@ use protocol::messages::alter_partition::{
     AlterPartitionRequest, AlterPartitionResponse, RequestPartitionData, RequestTopicData,
     ResponsePartitionData, ResponseTopicData,
 };
-
-use crate::isr_updates::HAND_OVER_TAG;
-use crate::successor::SUCCESSOR_TAG;
+use protocol::tags;
 
 pub(super) const VERSIONS: RangeInclusive<i16> = 2..=3;
 
@@ -60,7 +58,6 @@ fn changes(topic: &RequestTopicData) -> Vec<IsrChange> {
         let with_epochs =
             with_epochs.map(|state| (BrokerId(state.broker_id), BrokerEpoch(state.broker_epoch)));
         let without = requested.new_isr.iter().map(|id| (BrokerId(*id), BrokerEpoch(-1)));
-        let successor = requested.unknown_tags.get(SUCCESSOR_TAG).and_then(|bytes| bytes.first_chunk());
         IsrChange {
             topic_id: topic.topic_id,
             partition: requested.partition_index,
@@ -72,8 +69,8 @@ fn changes(topic: &RequestTopicData) -> Vec<IsrChange> {
             } else {
                 LeaderRecoveryState::Recovered
             },
-            may_hand_over: requested.unknown_tags.get(HAND_OVER_TAG).is_some(),
-            successor: successor.map(|id| BrokerId(i32::from_be_bytes(*id))),
+            may_hand_over: requested.unknown_tags.has(tags::HAND_OVER),
+            successor: requested.unknown_tags.read(tags::SUCCESSOR),
         }
     };
     topic.partitions.iter().map(change).collect()

@@ -8,15 +8,14 @@
 
 use std::ops::RangeInclusive;
 
-use bytes::Bytes;
 use controller::BrokerHeartbeat;
 use model::{BrokerEpoch, BrokerId, Offset};
 use network::connection::Reply;
 use node::context::ServiceContext;
 use protocol::Decoder;
 use protocol::messages::broker_heartbeat::{BrokerHeartbeatRequest, BrokerHeartbeatResponse};
+use protocol::tags;
 
-use crate::disk_usage::USAGE_WANTED_TAG;
 use crate::{Membership, log_ends};
 
 pub(super) const VERSIONS: RangeInclusive<i16> = 0..=2;
@@ -37,7 +36,7 @@ async fn heartbeat(
         wants_shut_down: request.want_shut_down,
         offline_log_dirs: request.offline_log_dirs,
         cordoned_log_dirs: request.cordoned_log_dirs,
-        full_log_dirs: metadata::read_full_log_dirs(&request.unknown_tags).unwrap_or_default(),
+        full_log_dirs: request.unknown_tags.read(tags::FULL_LOG_DIRS).unwrap_or_default(),
     };
     match context.node.controller.broker_heartbeat(&heartbeat).await {
         Ok(answer) => {
@@ -48,7 +47,7 @@ async fn heartbeat(
                 ..BrokerHeartbeatResponse::default()
             };
             if context.service.disk_usage.is_wanted(heartbeat.id) {
-                response.unknown_tags.push(USAGE_WANTED_TAG, Bytes::new());
+                response.unknown_tags.mark(tags::DISK_USAGE_WANTED);
             }
             let broker = (heartbeat.id, heartbeat.epoch);
             log_ends::answer(&context.node, broker, &request.unknown_tags, &mut response.unknown_tags);

@@ -21,6 +21,7 @@ use protocol::Decoder;
 use protocol::messages::broker_registration::{
     BrokerRegistrationRequest, BrokerRegistrationResponse, Feature, Listener,
 };
+use protocol::tags;
 
 pub(super) const VERSIONS: RangeInclusive<i16> = 0..=4;
 /// First version in which a broker lists its log directories.
@@ -86,7 +87,7 @@ fn registration(
         log_dirs: request.log_dirs,
         previous_epoch: previous_epoch.map(BrokerEpoch),
         is_fenced: true,
-        flush_messages: metadata::read_flush_messages(&request.unknown_tags),
+        flush_messages: request.unknown_tags.read(tags::FLUSH_MESSAGES),
     })
 }
 

@@ -17,7 +17,11 @@ impl Cluster {
     fn new(features: &[&str]) -> Self {
         let features = features
             .iter()
-            .map(|name| BrokerFeature { name: (*name).into(), ..Default::default() })
+            .map(|name| BrokerFeature {
+                name: (*name).into(),
+                max_supported_version: 1,
+                ..Default::default()
+            })
             .collect();
         let partition = |partition_id| PartitionRecord {
             partition_id,
@@ -42,7 +46,7 @@ impl Cluster {
 
     /// Returns a cluster in which `t` has become a topic of mirror `m`.
     fn with_topic(phase: MirrorPhase) -> Self {
-        let mut cluster = Self::new(&[&Mirror::feature().name]);
+        let mut cluster = Self::new(&["ottla.mirroring"]);
         cluster.update(create(phase)).unwrap();
         cluster
     }
@@ -186,8 +190,7 @@ fn failover_during_a_failback_marks_the_logs_that_were_never_aligned() {
 #[test]
 fn an_unaligned_stop_remembers_where_the_logs_parted() {
     let at = |offset| StopPoint { offset, stable_offset: offset, ..StopPoint::default() };
-    let (mut cluster, mut failback) =
-        (Cluster::new(&[&Mirror::feature().name]), create(MirrorPhase::Aligning));
+    let (mut cluster, mut failback) = (Cluster::new(&["ottla.mirroring"]), create(MirrorPhase::Aligning));
     let Change::Create { topics, .. } = &mut failback else { unreachable!() };
     topics[0].stops.insert(0, at(30));
     cluster.update(failback).unwrap();

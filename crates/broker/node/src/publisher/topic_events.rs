@@ -5,7 +5,7 @@ use metadata::{MetadataDelta, MetadataImage};
 /// The log rate-limits INFO lines whose target ends in `::events`.
 const TARGET: &str = "server::events";
 
-/// Logs the topics that `delta` creates, restores or deletes. It leads from the image `before` to the image `after`.
+/// Logs the topics that `delta` creates, undeletes or deletes. It leads from the image `before` to the image `after`.
 pub(super) fn log(before: &MetadataImage, after: &MetadataImage, delta: &MetadataDelta) {
     for deleted in &delta.topics_deleted {
         let (topic, topic_id, partitions) = (&*deleted.name, deleted.id, deleted.partitions.len());

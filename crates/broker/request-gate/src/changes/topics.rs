@@ -1,14 +1,13 @@
 //! Describes changes to topics, their records and their replicas.
 
 use node::context::RequestContext;
-use protocol::Message as _;
 use protocol::Str;
-use protocol::damaged_records::{DamagedRange, DamagedRanges, RANGES_MAX, SKIP_TAG, state};
-use protocol::deleted_topics::{DELETED_ID_TAG, LIST_TAG};
+use protocol::damaged_records::{DamagedRange, RANGES_MAX, state};
 use protocol::messages::{
     alter_partition_reassignments::*, alter_replica_log_dirs::*, create_partitions::*, create_topics::*,
     delete_records::*, delete_topics::*, elect_leaders::*, write_txn_markers::*,
 };
+use protocol::tags;
 use security::acl::Operation;
 
 use super::report::{Audited, Outcome, Outcomes, Report, Target, Text};
@@ -18,7 +17,7 @@ const REPLICAS_MAX: usize = 100;
 
 impl Audited for CreateTopicsRequest {
     fn is_change(&self, _: &RequestContext) -> bool {
-        !self.validate_only && self.unknown_tags.get(LIST_TAG).is_none()
+        !self.validate_only && !self.unknown_tags.has(tags::DELETED_TOPICS)
     }
 
     fn describe(&self, response: &CreateTopicsResponse, report: &mut Report<'_>) {
@@ -27,7 +26,7 @@ impl Audited for CreateTopicsRequest {
         for topic in &self.topics {
             let (target, outcome) =
                 (Target::topic(Operation::Create, &topic.name), outcomes.get(&&topic.name));
-            let heading = if topic.unknown_tags.get(DELETED_ID_TAG).is_some() {
+            let heading = if topic.unknown_tags.has(tags::UNDELETE) {
                 "restore deleted topic".to_owned()
             } else if topic.assignments.is_empty() {
                 let (partitions, factor) =
@@ -151,8 +150,8 @@ impl Audited for AlterReplicaLogDirsRequest {
             }
         }
         // Without a response, any of the requested ranges may have been skipped.
-        let tags = if report.has_response { &response.unknown_tags } else { &self.unknown_tags };
-        let named = tags.get(SKIP_TAG).and_then(|bytes| DamagedRanges::from_bytes(bytes.clone(), 0).ok());
+        let fields = if report.has_response { &response.unknown_tags } else { &self.unknown_tags };
+        let named = fields.read(tags::SKIP_DAMAGED);
         for range in named.iter().flat_map(|named| &named.ranges).take(RANGES_MAX) {
             let DamagedRange { topic, partition, first_offset, last_offset, .. } = range;
             report.add(

@@ -90,10 +90,7 @@ fn respond(context: &Context, request: &ApiVersionsRequest) -> ApiVersionsRespon
             .map_or(Support::BrokersOnly, |_| Support::Clients)
             .announce(request, &mut response);
     }
-    protocol::diagnostics::announce_support(request, &mut response);
-    protocol::balancing::announce_support(request, &mut response);
-    protocol::mirroring::announce_support(request, &mut response);
-    protocol::tables::announce_support(request, &mut response);
+    protocol::FeatureLevel::announce(request, &mut response);
     context.node.report_cut_off(&request.unknown_tags, &mut response.unknown_tags);
     response
 }

@@ -13,9 +13,10 @@ use bytes::Bytes;
 use model::ErrorCode;
 use network::connection::Reply;
 use node::api::ApiId;
-use node::controller_channel::{Caller, METADATA_OFFSET_TAG};
+use node::controller_channel::Caller;
 use protocol::messages::envelope::{EnvelopeRequest, EnvelopeResponse};
 use protocol::records::data::default_principal_data::DefaultPrincipalData;
+use protocol::tags;
 use protocol::{ApiKey, Decoder, Message as _, RequestPrefix};
 use security::Principal;
 
@@ -55,8 +56,7 @@ async fn open(context: Context, request: EnvelopeRequest) -> EnvelopeResponse {
         return refused(ErrorCode::NotController);
     }
     let mut response = EnvelopeResponse { response_data: Some(answer), ..EnvelopeResponse::default() };
-    let offset = controller.image().offset().0.to_be_bytes();
-    response.unknown_tags.push(METADATA_OFFSET_TAG, Bytes::copy_from_slice(&offset));
+    response.unknown_tags.set(tags::METADATA_OFFSET, &controller.image().offset());
     response
 }
 

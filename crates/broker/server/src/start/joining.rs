@@ -88,7 +88,7 @@ fn registration(config: &Config, listeners: &[BoundSocket], log_manager: &LogMan
         endpoints,
         features: [
             metadata::supported_features(config.feature_levels()),
-            vec![metadata::Mirror::feature(), metadata::TableState::feature()],
+            metadata::level_features(),
             is_copy.then(metadata::copied_data_feature).into_iter().collect(),
         ]
         .concat(),

@@ -5,10 +5,10 @@ use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::sync::{Arc, mpsc};
 use std::thread::{self, ScopedJoinHandle};
 
-use bytes::Bytes;
 use config::Config;
-use findings::{NODE_REPORT_TAG, NodeReport};
+use findings::NodeReport;
 use protocol::messages::describe_log_dirs::DescribeLogDirsRequest;
+use protocol::tags;
 use storage::log_manager::CLEAN_SHUTDOWN;
 use supervisor::{Supervisor, Task, spawn_restarting};
 use tempfile::TempDir;
@@ -70,9 +70,9 @@ impl<'scope> Running<'scope> {
 
     fn panic_checks(&self) -> Vec<String> {
         let mut request = DescribeLogDirsRequest { topics: Some(Vec::new()), ..Default::default() };
-        request.unknown_tags.push(NODE_REPORT_TAG, Bytes::new());
+        request.unknown_tags.mark(tags::NODE_REPORT);
         let response = RawClient::open(self.kafka).answer(&request, 4);
-        let report = NodeReport::decode(response.unknown_tags.get(NODE_REPORT_TAG).unwrap()).unwrap();
+        let report = NodeReport::read(&response.unknown_tags).unwrap();
         report.findings.into_iter().map(|it| it.check).filter(|check| check.ends_with("Panicked")).collect()
     }
 }

@@ -15,14 +15,13 @@ use model::{ErrorCode, Millis, ProducerEpoch, ProducerId};
 use network::connection::Reply;
 use protocol::Decoder;
 use protocol::messages::init_producer_id::{InitProducerIdRequest, InitProducerIdResponse};
+use protocol::tags;
 
 use super::replies::{self, Outcome};
 use crate::Context;
 
 pub(super) const VERSIONS: RangeInclusive<i16> = 0..=5;
 const PRODUCER_FENCED_SINCE: i16 = 4;
-/// Tagged field from `ottla txn terminate`: the start time of the only transaction that the request may abort, as an INT64.
-const STARTED_TAG: u32 = 20_000;
 
 pub(super) fn handle(context: Context, input: Decoder) -> protocol::wire::Result<Reply> {
     let request: InitProducerIdRequest = context.decode(input)?;
@@ -32,12 +31,13 @@ pub(super) fn handle(context: Context, input: Decoder) -> protocol::wire::Result
     }
     let Some(transactional_id) = request.transactional_id else { return Ok(idempotent(context)) };
     let expected = (ProducerId(request.producer_id), ProducerEpoch(request.producer_epoch));
-    let started = request.unknown_tags.get(STARTED_TAG);
+    // A malformed time matches no transaction.
+    let started = request.unknown_tags.read(tags::TRANSACTION_START).unwrap_or(Millis(-1));
     let init = InitProducerId {
         transactional_id: transactional_id.clone(),
         timeout_ms: request.transaction_timeout_ms,
         expected: has_id.then_some(expected),
-        only_abort: started.map(|bytes| Millis(bytes.first_chunk().map_or(-1, |it| i64::from_be_bytes(*it)))),
+        only_abort: request.unknown_tags.has(tags::TRANSACTION_START).then_some(started),
     };
     let version = context.api_version;
     let respond = move |outcome| respond(version, outcome);

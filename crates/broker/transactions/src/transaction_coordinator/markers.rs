@@ -2,7 +2,7 @@
 //!
 //! One task per shard collects decided transactions. Each transaction gets its own task, so that a leaderless
 //! partition does not delay the others. Markers for partitions on other brokers are sent there, and those for
-//! deleted topics are deferred until these are restored or purged. The shard is notified once all markers are committed. All tasks end when
+//! deleted topics are deferred until these are undeleted or purged. The shard is notified once all markers are committed. All tasks end when
 //! leadership is lost; the next leader starts over.
 
 use std::collections::BTreeMap;

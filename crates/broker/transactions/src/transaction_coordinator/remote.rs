@@ -20,10 +20,11 @@ use protocol::messages::add_partitions_to_txn::{
 use protocol::messages::write_txn_markers::{
     WritableTxnMarker, WritableTxnMarkerResult, WritableTxnMarkerTopic, WriteTxnMarkersRequest,
 };
+use protocol::tags;
 use protocol::{Str, UnknownTags};
 
 use crate::markers::TransactionEnd;
-use crate::topic_ids::{self, PartitionWithId};
+use crate::topic_ids::PartitionWithId;
 
 const WRITE_TXN_MARKERS_VERSION: i16 = 2;
 /// AddPartitionsToTxn versions for verifying and for adding partitions.
@@ -110,7 +111,7 @@ async fn write_markers(
         let topic = |(name, topic_id, partition_indexes)| WritableTxnMarkerTopic {
             name,
             partition_indexes,
-            unknown_tags: topic_ids::encode(topic_id),
+            unknown_tags: UnknownTags::of(tags::TOPIC_ID, &topic_id),
         };
         WritableTxnMarker {
             producer_id,
@@ -159,7 +160,7 @@ async fn ask(client: Arc<PeerClient>, adds: bool, batch: Vec<VerifyRequest>) -> 
         let topic = |(name, topic_id, partitions)| AddPartitionsToTxnTopic {
             name,
             partitions,
-            unknown_tags: topic_ids::encode(topic_id),
+            unknown_tags: UnknownTags::of(tags::TOPIC_ID, &topic_id),
         };
         AddPartitionsToTxnTransaction {
             transactional_id: verify_request.transactional_id.clone(),

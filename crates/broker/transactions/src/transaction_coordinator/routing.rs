@@ -1,7 +1,7 @@
 //! Decides where a transaction's markers go. Pure.
 //!
 //! A transaction names its topics, but not their ids. Its records may therefore be in the topic that has the name now, or in any
-//! deleted one of that name that can still be restored. A marker is harmless in a log without records of the transaction.
+//! deleted one of that name that can still be undeleted. A marker is harmless in a log without records of the transaction.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -33,7 +33,7 @@ pub(super) fn route(image: &MetadataImage, markers: &Markers, id: &TopicPartitio
     }
 }
 
-/// The partitions of deleted topics that need a transaction's marker if they are restored.
+/// The partitions of deleted topics that need a transaction's marker if they are undeleted.
 #[derive(Debug, Default)]
 pub(super) struct Deferrals(BTreeMap<Uuid, BTreeSet<TopicPartition>>);
 

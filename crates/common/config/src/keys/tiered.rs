@@ -12,7 +12,7 @@ config_keys! {
     /// Location of tiered segments: s3://BUCKET/PREFIX, az://CONTAINER/PREFIX?account=NAME, gs://BUCKET/PREFIX, or
     /// file:///DIRECTORY for a directory shared by all brokers. See docs/tiered-storage.md.
     OTTLA_REMOTE_STORAGE = "ottla.remote.storage", string().medium();
-    /// How long a deleted tiered topic keeps its local and remote data and can be restored with `ottla topic
+    /// How long a deleted tiered topic keeps its local and remote data and can be undeleted with `ottla topic
     /// undelete`. Applies if it is longer than file.delete.delay.ms.
     OTTLA_REMOTE_STORAGE_DELETE_DELAY_MS = "ottla.remote.storage.delete.delay.ms",
         long().default("0").at_least(0).cluster_wide().medium();

@@ -14,13 +14,14 @@ use protocol::header::{decode_response, encode_request};
 use protocol::messages::api_versions::ApiVersionsRequest;
 use protocol::messages::sasl_authenticate::SaslAuthenticateRequest;
 use protocol::messages::sasl_handshake::SaslHandshakeRequest;
+use protocol::tags;
 use rustls::pki_types::ServerName;
 use security::Mechanism;
 use security::scram::{ScramClient, ScramMechanism};
 use supervisor::Task;
 use tokio::net::TcpStream;
 
-use super::introduction::{Introducer, TICKET_TAG, Ticket};
+use super::introduction::{Introducer, Ticket};
 use crate::frame::{FrameLens, FrameReader};
 use crate::kerberos::Initiator;
 use crate::stream::Stream;
@@ -145,9 +146,9 @@ impl SaslExchange<'_> {
             client_software_version: env!("CARGO_PKG_VERSION").into(),
             ..ApiVersionsRequest::default()
         };
-        request.unknown_tags.push(TICKET_TAG, ticket.bytes.clone());
+        request.unknown_tags.set(tags::TICKET, &ticket.bytes);
         let response = self.round_trip(INTRODUCTION_VERSION, &request).await?;
-        let is_accepted = response.unknown_tags.get(TICKET_TAG).is_some();
+        let is_accepted = response.unknown_tags.has(tags::TICKET);
         if !is_accepted && introducer.is_required() {
             return Err(io::Error::other(
                 "the broker did not accept your address, on which your permissions depend; upgrade it, or check \

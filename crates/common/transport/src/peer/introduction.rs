@@ -7,9 +7,6 @@ use std::fmt;
 
 use bytes::Bytes;
 
-/// Tagged field of ApiVersions: the ticket in the request, and empty in the response if it was accepted.
-pub const TICKET_TAG: u32 = 20_000;
-
 /// Issues the tickets of one client.
 pub trait Introducer: fmt::Debug + Send + Sync {
     /// Returns a ticket for one connection.

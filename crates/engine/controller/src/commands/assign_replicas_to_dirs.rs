@@ -32,7 +32,7 @@ pub(crate) fn decide(
         let topic = after.topic_by_id(assignment.topic_id)?;
         let partition = topic.partition(assignment.partition)?;
         let works = after.broker(id).is_some_and(|broker| broker.has_online(assignment.directory));
-        let is_lost = !works && (partition.isr.contains(&id) || partition.elr.contains(&id));
+        let is_lost = !works && partition.is_electable(id);
         let is_suspect = partition.replicas.len() > 1
             && partition.elr.contains(&id)
             && was_missing(image, id, *assignment);
@@ -44,7 +44,7 @@ pub(crate) fn decide(
         let place = (topic.id, assignment.partition);
         let change = PartitionChange::of(&after, topic_rules, place, partition);
         // A replica without its files starts empty. It must not count as complete if another replica may be.
-        let has_others = partition.isr.iter().chain(&partition.elr).any(|other| *other != id);
+        let has_others = partition.electable().any(|other| *other != id);
         let change = if is_suspect || !works && has_others && was_locating_log(image, id, *assignment) {
             change.distrust(id)
         } else if is_lost {
@@ -58,7 +58,7 @@ pub(crate) fn decide(
     Decision { records, answer: () }
 }
 
-/// Returns whether the broker was searching for the log of a deleted topic that is being restored.
+/// Returns whether the broker was searching for the log of a deleted topic that is being undeleted.
 fn was_locating_log(image: &MetadataImage, id: BrokerId, assignment: DirectoryAssignment) -> bool {
     let topic = image.topic_by_id(assignment.topic_id);
     let partition = topic.and_then(|topic| topic.partition(assignment.partition));

@@ -1,4 +1,4 @@
-//! Deletes topics along with their configuration. They can be restored for a limited time; see
+//! Deletes topics along with their configuration. They can be undeleted for a limited time; see
 //! `undelete_topic`.
 
 use std::collections::BTreeSet;
@@ -10,7 +10,7 @@ use super::alter_configs;
 use crate::config_rules::ConfigRules;
 use crate::decision::Decision;
 
-/// Maximum number of deleted topics that are kept for restoring. At this limit, further topics are deleted
+/// Maximum number of deleted topics that are kept for undeleting. At this limit, further topics are deleted
 /// permanently right away.
 const KEPT_MAX: usize = 10_000;
 

@@ -1,9 +1,10 @@
 //! Records which log directories of a broker are full, and takes its replicas in them out of the ISRs that can continue without
 //! them. Where it was the leader, another member of the ISR takes over.
 
-use metadata::{MetadataImage, MetadataRecord, PartitionImage, write_full_log_dirs};
+use metadata::{MetadataImage, MetadataRecord, PartitionImage};
 use model::{BrokerEpoch, BrokerId, Uuid};
 use protocol::records::metadata::broker_registration_change_record::BrokerRegistrationChangeRecord;
+use protocol::tags;
 
 use crate::config_rules::ConfigRules;
 use crate::decision::Decision;
@@ -27,7 +28,7 @@ pub(crate) fn decide(
             broker_epoch: epoch.0,
             ..BrokerRegistrationChangeRecord::default()
         };
-        write_full_log_dirs(&mut record.unknown_tags, full);
+        record.unknown_tags.set(tags::FULL_LOG_DIRS, &full.to_vec());
         records.push(record.into());
     }
     let after = image_with(image, &records);

@@ -95,9 +95,7 @@ pub(super) fn start(change: PartitionChange<'_>, target: &[BrokerId]) -> Option<
     if staying < change.rules().min_insync_replicas.max(1) {
         // Writes need the replicas that the replaced reassignment added, and they may have the only copies of committed
         // records. Keep them until the new replicas have caught up. Without a leader, any of them may have the longest log.
-        let is_needed = |id: &&BrokerId| {
-            partition.leader.is_none() || partition.isr.contains(id) || partition.elr.contains(id)
-        };
+        let is_needed = |id: &&BrokerId| partition.leader.is_none() || partition.is_electable(**id);
         removing.extend(partition.replicas.iter().filter(is_abandoned).filter(is_needed));
     }
     let replicas: Vec<BrokerId> = target.iter().chain(&removing).copied().collect();

@@ -15,12 +15,13 @@ use std::sync::Arc;
 
 use metadata::{
     BrokerImage, ConfigResource, Endpoint, FeatureRange, MetadataImage, MetadataRecord, PartitionImage,
-    crash_in_deleted_topics, distrust_in_deleted_topics, node_state_record, write_flush_messages,
+    crash_in_deleted_topics, distrust_in_deleted_topics, node_state_record,
 };
 use model::{ApiError, BrokerEpoch, BrokerId, ErrorCode, Offset, Uuid};
 use protocol::records::metadata::register_broker_record::{
     BrokerEndpoint, BrokerFeature, RegisterBrokerRecord,
 };
+use protocol::tags;
 
 use super::assign_replicas_to_dirs::{DirectoryAssignment, assigned};
 use super::change_node_state::decommissioned_message;
@@ -79,10 +80,10 @@ pub(crate) fn decide(
     let is_concerned = |partition: &PartitionImage| {
         let is_open = !broker.is_fenced && partition.leader.is_none();
         let was_last = is_outdated && partition.last_known_elr.contains(&id);
-        is_open || was_last || partition.isr.contains(&id) || partition.elr.contains(&id)
+        is_open || was_last || partition.is_electable(id)
     };
     let crashed = image.broker(id).filter(|known| Some(known.epoch) != broker.previous_epoch);
-    records.extend(crashed.and_then(|crashed| note_crash_in_deleted_topics(image, rules, crashed)));
+    records.extend(crashed.and_then(|crashed| record_crash_in_deleted_topics(image, rules, crashed)));
     records.extend(change_all(&after, rules, is_concerned, |change| {
         if is_outdated && !is_last_resort(image, change.before(), id) {
             return change.disqualify(id);
@@ -101,8 +102,8 @@ pub(crate) fn decide(
     Decision { records, answer: Ok(BrokerEpoch(next_offset.0)) }
 }
 
-/// A deleted topic keeps its ISR for a restore, so a crash must change that as it does a live one.
-fn note_crash_in_deleted_topics(
+/// A deleted topic keeps its ISR for an undelete, so a crash must change that as it does a live one.
+fn record_crash_in_deleted_topics(
     image: &MetadataImage,
     rules: &dyn ConfigRules,
     crashed: &BrokerImage,
@@ -170,8 +171,10 @@ fn check(image: &MetadataImage, broker: &BrokerRegistration) -> Result<(), ApiEr
             return Err(ApiError::new(ErrorCode::InvalidRegistration, message));
         }
     }
-    if image.has_mirrors() && !metadata::Mirror::is_supported(&broker.features) {
-        let message = "The cluster has a mirror, and this release would accept writes to its topics. Upgrade the broker.";
+    let in_use = image.level_in_use();
+    if metadata::level_of(&broker.features) < in_use {
+        let message =
+            format!("The cluster uses {in_use}, which this release of Ottla lacks. Upgrade the broker.");
         return Err(ApiError::new(ErrorCode::UnsupportedVersion, message));
     }
     for (name, level) in image.features() {
@@ -205,7 +208,7 @@ fn has_acknowledged_records(
     has_fsynced: bool,
 ) -> bool {
     let directory = partition.directory(broker.id).filter(|directory| !directory.is_reserved());
-    // A replica of a restored topic leads only if it finds its files.
+    // A replica of an undeleted topic leads only if it finds its files.
     let has_its_log = directory.is_some_and(|directory| broker.log_dirs.contains(&directory))
         || is_locating_log(partition, broker.id);
     partition.replicas.len() == 1 || has_fsynced && has_its_log
@@ -236,6 +239,8 @@ fn registration(broker: &BrokerRegistration, next_offset: Offset) -> MetadataRec
         log_dirs: broker.log_dirs.clone(),
         ..RegisterBrokerRecord::default()
     };
-    write_flush_messages(&mut record.unknown_tags, broker.flush_messages);
+    if let Some(flush_messages) = broker.flush_messages {
+        record.unknown_tags.set(tags::FLUSH_MESSAGES, &flush_messages);
+    }
     record.into()
 }

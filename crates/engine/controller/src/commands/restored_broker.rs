@@ -23,7 +23,7 @@ pub(super) fn is_outdated(
 
 /// Returns whether the restored broker `id` is still the best leader that the partition can get.
 pub(super) fn is_last_resort(image: &MetadataImage, partition: &PartitionImage, id: BrokerId) -> bool {
-    partition.isr.iter().chain(&partition.elr).all(|member| *member == id)
+    partition.electable().all(|member| *member == id)
         && partition
             .replicas
             .iter()

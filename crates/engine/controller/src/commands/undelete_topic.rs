@@ -1,4 +1,4 @@
-//! Restores a deleted topic with its id, partitions, replicas, settings and records, and purges deleted
+//! Undeletes a deleted topic with its id, partitions, replicas, settings and records, and purges deleted
 //! topics whose grace period has expired.
 //!
 //! The controller does not know which brokers still have the topic's files. Its partitions therefore start
@@ -44,7 +44,7 @@ pub(crate) fn decide(
     Decision { records, answer: Ok(created) }
 }
 
-/// Returns the restored partition. All former ISR members may lead, even one that is down, because it may be
+/// Returns the undeleted partition. All former ISR members may lead, even one that is down, because it may be
 /// the only one that still has the files. A broker that was restored from a backup meanwhile has left this ISR when it registered.
 fn next(image: &MetadataImage, last: &PartitionImage) -> PartitionImage {
     let mut next = PartitionImage::clone(last);
@@ -61,7 +61,7 @@ fn next(image: &MetadataImage, last: &PartitionImage) -> PartitionImage {
     next
 }
 
-/// Purges the topics that can no longer be restored. The response is their number.
+/// Purges the topics that can no longer be undeleted. The response is their number.
 pub(crate) fn forget(image: &MetadataImage, now: Millis) -> Decision<usize> {
     let over = image.deleted_topics().filter(|deleted| deleted.until <= now);
     let ids: Vec<Uuid> = over.map(|deleted| deleted.topic.id).collect();

@@ -34,12 +34,8 @@ pub(crate) fn decide(
         records.push(node_state_record(id, None));
     }
     let without = image_with(image, &records);
-    let changes = change_all(
-        &without,
-        rules,
-        |partition| partition.isr.contains(&id) || partition.elr.contains(&id),
-        |change| change.distrust(id),
-    );
+    let changes =
+        change_all(&without, rules, |partition| partition.is_electable(id), |change| change.distrust(id));
     records.extend(changes);
     Decision { records, answer: Ok(()) }
 }

@@ -93,7 +93,7 @@ impl Controller {
         report("moved leadership back to the preferred replicas", balanced);
     }
 
-    /// Purges deleted topics whose grace period has expired. They can no longer be restored, and brokers
+    /// Purges deleted topics whose grace period has expired. They can no longer be undeleted, and brokers
     /// remove their files.
     async fn purge_deleted_topics(&self) {
         let now = self.expiry_time(UNDELETE_STEP_DELAY_MS);

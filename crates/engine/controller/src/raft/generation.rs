@@ -9,9 +9,9 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 
-use bytes::Bytes;
 use model::LeaderEpoch;
 use protocol::UnknownTags;
+use protocol::tags;
 use storage::checkpoint::store_text;
 use storage::fs::Fs;
 use storage::fs::serving::run_blocking;
@@ -21,8 +21,6 @@ use super::state_machine::StateMachine;
 
 /// Far more elections than a cluster ever holds. It leaves room for 255 recoveries in a 32-bit leader epoch.
 const TERMS_PER_GENERATION: i32 = 1 << 23;
-/// Tagged field of `QuorumRequest` and `QuorumResponse`: the sender's generation, a big-endian `i32`.
-const GENERATION_TAG: u32 = 20_100;
 /// Marker file in the directory of a superseded metadata log.
 const SUPERSEDED: &str = "superseded";
 
@@ -77,14 +75,13 @@ impl Generation {
     /// Adds this node's generation to an outgoing message.
     pub(super) fn stamp(&self, tags: &mut UnknownTags) {
         if let Some(own) = self.own() {
-            tags.push(GENERATION_TAG, Bytes::copy_from_slice(&own.to_be_bytes()));
+            tags.set(tags::GENERATION, &own);
         }
     }
 
     /// Checks a message from controller `sender` of the same cluster. A later generation supersedes this node permanently.
     pub(super) fn check(&self, sender: i32, tags: &UnknownTags) -> Result<(), String> {
-        let theirs = tags.get(GENERATION_TAG).and_then(|tag| tag.first_chunk::<4>());
-        match (self.own(), theirs.map(|bytes| i32::from_be_bytes(*bytes))) {
+        match (self.own(), tags.read(tags::GENERATION)) {
             (Some(own), Some(theirs)) if theirs < own => {
                 return Err(format!(
                     "controller {sender} has a metadata log from before the quorum was recovered"

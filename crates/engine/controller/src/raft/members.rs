@@ -18,6 +18,7 @@ use protocol::Message as _;
 use protocol::records::data::voters_record::{
     Endpoint, KRaftVersionFeature, Voter as VoterData, VotersRecord,
 };
+use protocol::tags;
 
 use super::errors::{damaged, invalid};
 use super::types::{ReplicaKey, VoterInfo};
@@ -25,8 +26,6 @@ use crate::voters::{Voter, VoterListener};
 
 pub(super) type Members = Membership<ReplicaKey, VoterInfo>;
 
-const MEMBERSHIP_TAG: u32 = 20_000;
-const LEARNERS_TAG: u32 = 20_001;
 const REPLICA_KEY_BYTES: usize = 20;
 
 /// Returns the voters, sorted by id.
@@ -58,11 +57,11 @@ pub(super) fn encode_members(members: &Members) -> io::Result<Bytes> {
         put_keys(&mut exact, config.iter())?;
     }
     put_keys(&mut exact, members.nodes().map(|(key, _)| key))?;
-    record.unknown_tags.push(MEMBERSHIP_TAG, exact.freeze());
+    record.unknown_tags.set(tags::MEMBERSHIP, &exact.freeze());
     let learners: Vec<VoterData> = members.learner_ids().map(data).collect();
     if !learners.is_empty() {
         let learners = VotersRecord { voters: learners, ..VotersRecord::default() };
-        record.unknown_tags.push(LEARNERS_TAG, learners.to_bytes(0).map_err(invalid)?);
+        record.unknown_tags.set(tags::LEARNERS, &learners.to_bytes(0).map_err(invalid)?);
     }
     record.to_bytes(0).map_err(invalid)
 }
@@ -91,10 +90,10 @@ fn voter_data(key: ReplicaKey, info: Option<&VoterInfo>) -> VoterData {
 pub(super) fn decode_members(value: Bytes) -> io::Result<Members> {
     let record = read(value)?;
     let mut nodes: BTreeMap<ReplicaKey, VoterInfo> = record.voters.iter().map(member).collect();
-    if let Some(learners) = record.unknown_tags.get(LEARNERS_TAG) {
-        nodes.extend(read(Bytes::copy_from_slice(learners))?.voters.iter().map(member));
+    if let Some(learners) = record.unknown_tags.read(tags::LEARNERS) {
+        nodes.extend(read(learners)?.voters.iter().map(member));
     }
-    let Some(exact) = record.unknown_tags.get(MEMBERSHIP_TAG) else {
+    let Some(exact) = record.unknown_tags.read(tags::MEMBERSHIP) else {
         let voters = record.voters.iter().map(|voter| member(voter).0).collect();
         return joined(vec![voters], nodes);
     };

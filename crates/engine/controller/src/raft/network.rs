@@ -18,6 +18,7 @@ use openraft::{OptionalSend, RaftMetrics};
 use parking_lot::Mutex;
 use protocol::Message as _;
 use protocol::quorum::{Hello, HelloAnswer, QuorumRequest, kind};
+use protocol::tags;
 
 use super::activity::Contact;
 use super::addresses::Addresses;
@@ -32,13 +33,6 @@ use crate::quorum::{QuorumConnection, QuorumOptions};
 const INSTALL_TIMEOUT: Duration = Duration::from_secs(60);
 /// Short because the query is repeated soon, so an unresponsive voter should not be waited for.
 const OPINION_TIMEOUT: Duration = Duration::from_millis(250);
-
-/// Empty tagged field of `QuorumRequest`: the sender has lost contact with the quorum. Its heartbeats do not show a working leader.
-pub(super) const ISOLATED_TAG: u32 = 20_101;
-/// Empty tagged field of `QuorumRequest`: the sender's lease as the leader has expired.
-pub(super) const LEASE_EXPIRED_TAG: u32 = 20_102;
-/// Empty tagged field of `QuorumResponse`: the sender cannot connect to its leader.
-pub(super) const UNREACHABLE_TAG: u32 = 20_101;
 
 /// Creates connections to other controllers.
 #[derive(Clone)]
@@ -149,10 +143,10 @@ impl Peer {
         };
         generation.stamp(&mut request.unknown_tags);
         if contact.has_expired() {
-            request.unknown_tags.push(ISOLATED_TAG, Bytes::new());
+            request.unknown_tags.mark(tags::ISOLATED);
         }
         if contact.may_be_deposed(self.network.options.heartbeat_interval() * 10) {
-            request.unknown_tags.push(LEASE_EXPIRED_TAG, Bytes::new());
+            request.unknown_tags.mark(tags::LEASE_EXPIRED);
         }
         let sent = self.connection()?.send(request, timeout).await;
         let response = sent.map_err(io::Error::other)?;
@@ -163,7 +157,7 @@ impl Peer {
         }
         if kind == kind::APPEND {
             let mut unreachable_from = contact.unreachable_from.lock();
-            if response.unknown_tags.get(UNREACHABLE_TAG).is_some() {
+            if response.unknown_tags.has(tags::LEADER_UNREACHABLE) {
                 unreachable_from.insert(self.to);
             } else {
                 unreachable_from.remove(&self.to);

@@ -11,6 +11,7 @@ use protocol::Message as _;
 use protocol::quorum::{
     Hello, HelloAnswer, Listener, QuorumRequest, QuorumResponse, SnapshotRequest, SnapshotResponse, kind,
 };
+use protocol::tags;
 use supervisor::Task;
 
 use super::RaftNode;
@@ -19,7 +20,6 @@ use super::members::voter;
 use super::messages::{
     OnWire, listeners_from_wire, listeners_to_wire, transfer_from_wire, vote_from_wire, vote_to_wire,
 };
-use super::network::{ISOLATED_TAG, LEASE_EXPIRED_TAG, UNREACHABLE_TAG};
 use super::types::{Meta, ReplicaKey, VoterInfo};
 
 /// The reason why a message is rejected.
@@ -43,7 +43,7 @@ impl RaftNode {
         if is_own_cluster {
             self.network.generation.stamp(&mut response.unknown_tags);
             if self.cannot_reach_leader() {
-                response.unknown_tags.push(UNREACHABLE_TAG, Bytes::new());
+                response.unknown_tags.mark(tags::LEADER_UNREACHABLE);
             }
         }
         response
@@ -73,8 +73,8 @@ impl RaftNode {
         self.check(&request)?;
         let from = ReplicaKey { id: BrokerId(request.from_id), directory_id: request.from_directory };
         let QuorumRequest { kind, body, unknown_tags, .. } = request;
-        let is_sender_isolated = unknown_tags.get(ISOLATED_TAG).is_some();
-        let may_be_deposed = is_sender_isolated || unknown_tags.get(LEASE_EXPIRED_TAG).is_some();
+        let is_sender_isolated = unknown_tags.has(tags::ISOLATED);
+        let may_be_deposed = is_sender_isolated || unknown_tags.has(tags::LEASE_EXPIRED);
         if matches!(kind, kind::APPEND | kind::SNAPSHOT) && may_be_deposed && !self.knows_latest_term() {
             let message = format!(
                 "controller {} was restored from a copy, and waits for a leader with a majority or for all voters",

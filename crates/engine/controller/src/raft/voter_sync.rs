@@ -4,10 +4,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use bytes::Bytes;
 use model::{ApiError, BrokerId};
 use openraft::async_runtime::watch::WatchReceiver as _;
 use protocol::UnknownTags;
+use protocol::tags;
 
 use super::RaftNode;
 use super::network::Peer;
@@ -20,8 +20,6 @@ const CHANGE_TIMEOUT: Duration = Duration::from_secs(10);
 /// A difference is logged after 5 seconds, and then every 5 minutes.
 const WARN_AFTER_ROUNDS: u32 = 10;
 const WARN_EVERY_ROUNDS: u32 = 600;
-/// Tagged field of `HelloAnswer`: the ids in the sender's `controller.quorum.voters`, each a big-endian `i32`.
-const CONFIGURED_VOTERS_TAG: u32 = 20_100;
 
 impl RaftNode {
     /// Returns how this node's `controller.quorum.voters` differs from the voters.
@@ -37,9 +35,9 @@ impl RaftNode {
 
     /// Adds this node's list to the tags of a `HelloAnswer`.
     pub(super) fn report_configured_voters(&self, tags: &mut UnknownTags) {
-        let ids: Bytes = self.configured_voters().iter().flat_map(|id| id.0.to_be_bytes()).collect();
+        let ids: Vec<BrokerId> = self.configured_voters().iter().copied().collect();
         if !ids.is_empty() {
-            tags.push(CONFIGURED_VOTERS_TAG, ids);
+            tags.set(tags::CONFIGURED_VOTERS, &ids);
         }
     }
 
@@ -94,7 +92,7 @@ impl RaftNode {
             // A running voter that does not answer might disagree: wait for the next round.
             let Ok(answer) = peer.hello().await else { return Ok(()) };
             view.lists
-                .insert(key.id, answer.unknown_tags.get(CONFIGURED_VOTERS_TAG).map(|ids| decode_ids(ids)));
+                .insert(key.id, answer.unknown_tags.read(tags::CONFIGURED_VOTERS).map(BTreeSet::from_iter));
         }
         match view.next_change() {
             Some(VoterChange::Promote(id)) => {
@@ -108,9 +106,4 @@ impl RaftNode {
             None => Ok(()),
         }
     }
-}
-
-fn decode_ids(bytes: &[u8]) -> BTreeSet<BrokerId> {
-    let ids = bytes.chunks_exact(4).filter_map(|id| id.first_chunk::<4>());
-    ids.map(|id| BrokerId(i32::from_be_bytes(*id))).collect()
 }

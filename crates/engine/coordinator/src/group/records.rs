@@ -8,6 +8,7 @@ use model::{Millis, Offset};
 use protocol::records::group::group_metadata::{GroupMetadataKey, GroupMetadataValue};
 use protocol::records::group::legacy_offset_commit::LegacyOffsetCommitKey;
 use protocol::records::group::offset_commit::{OffsetCommitKey, OffsetCommitValue};
+use protocol::tags;
 use protocol::{Message, Str};
 
 use super::committed_offset::CommittedOffset;
@@ -19,8 +20,6 @@ const GROUP_METADATA_VERSION: i16 = 3;
 const OFFSET_COMMIT_VERSION: i16 = 4;
 /// The only version that has an expiry timestamp.
 const OFFSET_COMMIT_VERSION_WITH_EXPIRY: i16 = 1;
-/// Tagged field of an offset commit: [`CommittedOffset::local_generation`] as an INT64.
-const LOCAL_GENERATION_TAG: u32 = 20_000;
 
 const LEGACY_OFFSET_COMMIT: i16 = 0;
 const OFFSET_COMMIT: i16 = 1;
@@ -114,9 +113,7 @@ pub(super) fn offset_commit(
         ..OffsetCommitValue::default()
     };
     if offset.local_generation != 0 && version == OFFSET_COMMIT_VERSION {
-        value
-            .unknown_tags
-            .push(LOCAL_GENERATION_TAG, Bytes::copy_from_slice(&offset.local_generation.to_be_bytes()));
+        value.unknown_tags.set(tags::LOCAL_GENERATION, &offset.local_generation);
     }
     CoordinatorRecord {
         key: offset_key(group_id, topic, partition),
@@ -137,11 +134,7 @@ pub(super) fn committed_offset(value: &OffsetCommitValue, record_offset: Offset)
         commit_timestamp: Millis(value.commit_timestamp),
         expire_timestamp: Some(value.expire_timestamp).filter(|&at| at >= 0).map(Millis),
         topic_id: value.topic_id,
-        local_generation: value
-            .unknown_tags
-            .get(LOCAL_GENERATION_TAG)
-            .and_then(|field| field.first_chunk())
-            .map_or(0, |bytes| i64::from_be_bytes(*bytes)),
+        local_generation: value.unknown_tags.read(tags::LOCAL_GENERATION).unwrap_or(0),
         record_offset,
     }
 }

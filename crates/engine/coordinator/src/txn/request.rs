@@ -56,11 +56,11 @@ pub enum TxnRequest {
     },
     /// Confirms that the markers of a `Markers` are committed in every partition that still exists.
     MarkersWritten(MarkersId),
-    /// Like `MarkersWritten`, and keeps the outcome for deleted topics that may be restored. `NextMarkers` then hands it out.
+    /// Like `MarkersWritten`, and keeps the outcome for deleted topics that may be undeleted. `NextMarkers` then hands it out.
     MarkersDeferred(MarkersId, Vec<DeferredMarkers>),
 }
 
-/// The partitions of a deleted topic that need a transaction's marker if the topic is restored.
+/// The partitions of a deleted topic that need a transaction's marker if the topic is undeleted.
 #[derive(Clone, Debug, PartialEq)]
 pub struct DeferredMarkers {
     pub topic_id: Uuid,
@@ -138,7 +138,7 @@ pub struct Markers {
     pub coordinator_epoch: i32,
     pub client_version: TransactionVersion,
     pub partitions: Vec<TopicPartition>,
-    /// The topic for which these markers were deferred. They must wait while it is deleted and can be restored.
+    /// The topic for which these markers were deferred. They must wait while it is deleted and can be undeleted.
     pub deferred_for: Option<Uuid>,
     /// Topics that must not get these markers, because they await those of an earlier transaction of the producer. This one has
     /// no records in them.

@@ -5,9 +5,7 @@ use std::sync::Arc;
 use model::{BrokerEpoch, BrokerId, Uuid};
 use protocol::records::metadata::broker_registration_change_record::BrokerRegistrationChangeRecord;
 use protocol::records::metadata::register_broker_record::RegisterBrokerRecord;
-
-use super::flush_messages::read_flush_messages;
-use super::full_log_dirs::read_full_log_dirs;
+use protocol::tags;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BrokerImage {
@@ -122,8 +120,8 @@ impl BrokerImage {
             in_controlled_shutdown: record.in_controlled_shutdown,
             log_dirs: record.log_dirs.clone(),
             cordoned_log_dirs: record.cordoned_log_dirs.clone(),
-            full_log_dirs: read_full_log_dirs(&record.unknown_tags).unwrap_or_default(),
-            flush_messages: read_flush_messages(&record.unknown_tags),
+            full_log_dirs: record.unknown_tags.read(tags::FULL_LOG_DIRS).unwrap_or_default(),
+            flush_messages: record.unknown_tags.read(tags::FLUSH_MESSAGES),
         }
     }
 
@@ -142,7 +140,7 @@ impl BrokerImage {
         if record.cordoned_log_dirs.is_some() {
             self.cordoned_log_dirs.clone_from(&record.cordoned_log_dirs);
         }
-        if let Some(full) = read_full_log_dirs(&record.unknown_tags) {
+        if let Some(full) = record.unknown_tags.read(tags::FULL_LOG_DIRS) {
             self.full_log_dirs = full;
         }
     }

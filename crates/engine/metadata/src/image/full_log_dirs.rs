@@ -3,26 +3,10 @@
 //! Kafka has no such state. It travels in a tagged field of the broker's heartbeat and of its registration records, which
 //! Apache Kafka and older releases ignore.
 
-use model::{BrokerId, Uuid};
-use protocol::UnknownTags;
+use model::BrokerId;
 
 use super::MetadataImage;
 use super::topic::PartitionImage;
-
-/// The field holds the ids of all full directories, 16 bytes each.
-const TAG: u32 = 20_002;
-
-/// Adds the field that lists the full directories.
-pub fn write_full_log_dirs(tags: &mut UnknownTags, dirs: &[Uuid]) {
-    tags.push(TAG, dirs.iter().flat_map(|dir| dir.0).collect());
-}
-
-/// Returns the full directories, or `None` if the field is absent.
-#[must_use]
-pub fn read_full_log_dirs(tags: &UnknownTags) -> Option<Vec<Uuid>> {
-    let (ids, _) = tags.get(TAG)?.as_chunks::<16>();
-    Some(ids.iter().copied().map(Uuid).collect())
-}
 
 impl MetadataImage {
     /// Returns whether the replica on broker `id` is in a full log directory.

@@ -24,13 +24,10 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use super::MetadataImage;
-use super::broker::{BrokerImage, FeatureRange};
 use super::topic::TopicImage;
 use crate::MetadataRecord;
 
 const RESOURCE_NAME: &str = "ottla.mirrors";
-/// A feature that brokers register and that is never finalized. A broker without it would accept writes to mirror topics.
-const FEATURE: &str = "ottla.mirroring";
 
 /// A standing order to copy from one cluster.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -321,17 +318,6 @@ impl Mirror {
     pub fn is_stored_in(resource: &ConfigResource) -> bool {
         resource.kind == ConfigResourceKind::Broker && &*resource.name == RESOURCE_NAME
     }
-
-    /// Returns the feature with which a broker registers its support for mirrors.
-    #[must_use]
-    pub fn feature() -> FeatureRange {
-        FeatureRange { name: FEATURE.into(), min_supported_version: 0, max_supported_version: 1 }
-    }
-
-    #[must_use]
-    pub fn is_supported(features: &[FeatureRange]) -> bool {
-        features.iter().any(|feature| &*feature.name == FEATURE)
-    }
 }
 
 impl MetadataImage {
@@ -410,12 +396,6 @@ impl MetadataImage {
         let prefix = MirrorKey::Copied { mirror, object: "" }.name();
         let configs = self.configs(&Mirror::resource()).into_iter().flat_map(|configs| configs.iter());
         configs.filter_map(|(name, value)| Some((name.strip_prefix(&prefix)?, value))).collect()
-    }
-
-    /// Returns a registered broker that runs a release without mirrors.
-    #[must_use]
-    pub fn broker_without_mirroring(&self) -> Option<&Arc<BrokerImage>> {
-        self.brokers().find(|broker| !Mirror::is_supported(&broker.features))
     }
 }
 

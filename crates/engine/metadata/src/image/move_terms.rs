@@ -3,11 +3,8 @@
 //! They are a tagged field of the record that starts the reassignment, and end with it, so nothing is left to clean up. Apache Kafka
 //! and older releases ignore the field and see an unthrottled manual reassignment.
 
-use bytes::{BufMut as _, BytesMut};
 use protocol::UnknownTags;
-
-/// Tag in PartitionRecord and PartitionChangeRecord: the reason in one byte, then the throttle in eight.
-const TAG: u32 = 20_002;
+use protocol::tags;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct MoveTerms {
@@ -65,19 +62,15 @@ impl Default for MoveTerms {
 }
 
 impl MoveTerms {
-    /// Adds the field to a partition's record. Call it after adding any other tagged field.
+    /// Adds the field to a partition's record.
     pub fn write(self, tags: &mut UnknownTags) {
-        let mut field = BytesMut::new();
-        field.put_u8(self.reason as u8);
-        field.put_i64(self.bytes_per_second);
-        tags.push(TAG, field.freeze());
+        tags.set(tags::MOVE_TERMS, &(self.reason as u8, self.bytes_per_second));
     }
 
     /// A reason from a later release reads as manual, so the controller leaves that move alone.
     pub(super) fn read(tags: &UnknownTags) -> Option<Self> {
-        let (code, rest) = tags.get(TAG)?.split_first()?;
-        let reason = MoveReason::ALL.into_iter().find(|reason| *reason as u8 == *code);
-        let bytes_per_second = i64::from_be_bytes(*rest.first_chunk()?);
+        let (code, bytes_per_second) = tags.read(tags::MOVE_TERMS)?;
+        let reason = MoveReason::ALL.into_iter().find(|reason| *reason as u8 == code);
         Some(Self { reason: reason.unwrap_or(MoveReason::Manual), bytes_per_second })
     }
 }

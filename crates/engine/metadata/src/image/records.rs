@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use bytes::Bytes;
 use protocol::records::metadata::{
     client_quota_record::{ClientQuotaRecord, EntityData},
     config_record::ConfigRecord,
@@ -13,6 +12,7 @@ use protocol::records::metadata::{
     topic_record::TopicRecord,
     user_scram_credential_record::UserScramCredentialRecord,
 };
+use protocol::tags;
 use protocol::{Str, UnknownTags};
 
 use super::broker::BrokerImage;
@@ -20,7 +20,7 @@ use super::client_quota::{QuotaEntity, QuotaValues};
 use super::deleted_topic::{DeletedTopic, remove_topic};
 use super::move_terms::MoveTerms;
 use super::scram::ScramCredential;
-use super::topic::{PLACED_BY_OPERATOR_TAG, PartitionImage, TopicImage};
+use super::topic::{PartitionImage, TopicImage};
 use super::{MetadataImage, acl};
 use crate::MetadataRecord;
 use config_resource::{ConfigImage, ConfigResource};
@@ -125,9 +125,11 @@ fn broker_record(broker: &BrokerImage) -> MetadataRecord {
         ..RegisterBrokerRecord::default()
     };
     if !full_log_dirs.is_empty() {
-        super::full_log_dirs::write_full_log_dirs(&mut record.unknown_tags, full_log_dirs);
+        record.unknown_tags.set(tags::FULL_LOG_DIRS, full_log_dirs);
     }
-    super::flush_messages::write_flush_messages(&mut record.unknown_tags, *flush_messages);
+    if let Some(flush_messages) = flush_messages {
+        record.unknown_tags.set(tags::FLUSH_MESSAGES, flush_messages);
+    }
     record.into()
 }
 
@@ -173,7 +175,7 @@ fn partition_record(partition: &PartitionImage) -> PartitionRecord {
     } = partition;
     let mut unknown_tags = UnknownTags::default();
     if *is_placed_by_operator {
-        unknown_tags.push(PLACED_BY_OPERATOR_TAG, Bytes::new());
+        unknown_tags.mark(tags::PLACED_BY_OPERATOR);
     }
     if *move_terms != MoveTerms::default() {
         move_terms.write(&mut unknown_tags);

@@ -7,16 +7,11 @@ use protocol::records::metadata::config_record::ConfigRecord;
 use serde::{Deserialize, Serialize};
 
 use super::MetadataImage;
-use super::broker::{BrokerImage, FeatureRange};
 use crate::MetadataRecord;
 
 /// The directory for the tables of a single node, in its first log directory.
 pub const LOCAL_TABLES_DIR: &str = "tables";
 const RESOURCE_PREFIX: &str = "ottla.table/";
-/// A feature that brokers register and that is never finalized. A broker without it would not let retention wait for a table.
-const FEATURE: &str = "ottla.tables";
-/// The feature's level from which a broker knows the decoding `json`.
-const JSON_LEVEL: i16 = 2;
 /// A table's JSON is cut into values of this length, because a config's value is limited.
 const PART_BYTES: usize = 30_000;
 
@@ -81,22 +76,6 @@ impl TableState {
     #[must_use]
     pub fn is_shared(&self) -> bool {
         self.is_external || self.local_broker.is_none()
-    }
-
-    /// Returns the feature with which a broker registers its support for tables.
-    #[must_use]
-    pub fn feature() -> FeatureRange {
-        FeatureRange { name: FEATURE.into(), min_supported_version: 0, max_supported_version: JSON_LEVEL }
-    }
-
-    #[must_use]
-    pub fn is_supported_by(broker: &BrokerImage) -> bool {
-        broker.features.iter().any(|feature| &*feature.name == FEATURE)
-    }
-
-    #[must_use]
-    pub fn is_json_supported_by(broker: &BrokerImage) -> bool {
-        broker.features.iter().any(|it| &*it.name == FEATURE && it.max_supported_version >= JSON_LEVEL)
     }
 }
 

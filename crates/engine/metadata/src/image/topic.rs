@@ -5,6 +5,7 @@ use std::sync::Arc;
 use model::{BrokerId, LeaderEpoch, Uuid, clamp};
 use protocol::records::metadata::partition_change_record::PartitionChangeRecord;
 use protocol::records::metadata::partition_record::PartitionRecord;
+use protocol::tags;
 
 use super::move_terms::{MoveReason, MoveTerms};
 
@@ -60,10 +61,6 @@ pub struct PartitionImage {
     pub move_terms: MoveTerms,
 }
 
-/// Empty tag in PartitionRecord and PartitionChangeRecord whose presence sets
-/// [`PartitionImage::is_placed_by_operator`].
-pub const PLACED_BY_OPERATOR_TAG: u32 = 20_001;
-
 /// Whether the leader was elected from the ISR, or uncleanly and has not recovered yet.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[repr(i8)]
@@ -94,6 +91,17 @@ pub fn effective_min_isr(configured: usize, replicas: &[BrokerId], adding: &[Bro
 }
 
 impl PartitionImage {
+    /// Returns whether the replica is in the ISR or the ELR. It must then have all committed records, because it can be elected.
+    #[must_use]
+    pub fn is_electable(&self, replica: BrokerId) -> bool {
+        self.isr.contains(&replica) || self.elr.contains(&replica)
+    }
+
+    /// Iterates over the replicas that are [electable](Self::is_electable).
+    pub fn electable(&self) -> impl Iterator<Item = &BrokerId> {
+        self.isr.iter().chain(&self.elr)
+    }
+
     /// Returns whether a reassignment is running.
     #[must_use]
     pub fn is_moving(&self) -> bool {
@@ -145,7 +153,7 @@ impl PartitionImage {
             leader_recovery_state: LeaderRecoveryState::from_id(record.leader_recovery_state),
             leader_epoch: LeaderEpoch(record.leader_epoch),
             partition_epoch: record.partition_epoch,
-            is_placed_by_operator: record.unknown_tags.get(PLACED_BY_OPERATOR_TAG).is_some(),
+            is_placed_by_operator: record.unknown_tags.has(tags::PLACED_BY_OPERATOR),
             move_terms: MoveTerms::read(&record.unknown_tags).unwrap_or_default(),
         }
     }
@@ -181,7 +189,7 @@ impl PartitionImage {
             self.move_terms = MoveTerms::default();
         }
         self.partition_epoch += 1;
-        self.is_placed_by_operator |= record.unknown_tags.get(PLACED_BY_OPERATOR_TAG).is_some();
+        self.is_placed_by_operator |= record.unknown_tags.has(tags::PLACED_BY_OPERATOR);
     }
 
     /// The log directory of a replica.

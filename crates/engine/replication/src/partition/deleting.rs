@@ -127,7 +127,7 @@ impl Partition {
         let own = open.log.durable_start(open.log.lock().ok()?.earliest_offset());
         let leader = open.leader()?;
         let followers = leader.isr().followers();
-        let may_lead = |id| state.image.isr.contains(&id) || state.image.elr.contains(&id);
+        let may_lead = |id| state.image.is_electable(id);
         let awaited = followers
             .iter()
             .filter(|it| may_lead(it.id) || self.host.brokers.is_eligible(it.id, BrokerEpoch(-1)));
@@ -177,7 +177,7 @@ mod tests {
         assert_eq!(trimmed(FENCED, vec![FENCED]).low_watermark(), Some(Offset::NONE));
     }
 
-    /// The first leader of a restored partition has no eligible replicas, and its disk may be lost.
+    /// The first leader of an undeleted partition has no eligible replicas, and its disk may be lost.
     #[test]
     fn deletion_waits_for_the_minimum_number_of_replicas() {
         let partition = trimmed(FENCED, Vec::new());

@@ -328,7 +328,7 @@ impl Partition {
     }
 
     fn is_electable(&self, state: &State) -> bool {
-        state.image.isr.iter().chain(&state.image.elr).any(|id| *id == self.host.node_id)
+        state.image.is_electable(self.host.node_id)
     }
 
     /// Locks the state and opens the log, after checking that this broker is a follower in `leader_epoch`.

@@ -343,7 +343,7 @@ mod tests {
     }
 
     /// The metadata no longer has the topic, so it yields the default configuration. The offsets recorded for
-    /// the log now are all that is available if the topic is restored.
+    /// the log now are all that is available if the topic is undeleted.
     #[test]
     fn a_log_that_is_opened_while_its_topic_is_being_deleted_keeps_what_is_in_remote_storage() {
         let (fs, id) = (SimFs::new(), TopicPartition::new("years", 0));

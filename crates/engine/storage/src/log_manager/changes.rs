@@ -16,7 +16,7 @@
 //! | compaction | recovery point raised past the segments, then the swap (`cleaner/swap.rs`) |
 //! | local deletion of a tiered segment | recovery point raised past it, then one synced rename per segment (`tiered.rs`) |
 //! | move to another directory | copy synced, its checkpoints written, then two synced renames (`future_log.rs`) |
-//! | deletion | if restorable, journaled records and the log start offset are synced in its directory; then the rename. Its checkpoint entries are removed before the name is reused. |
+//! | deletion | if kept, journaled records and the log start offset are synced in its directory; then the rename. Its checkpoint entries are removed before the name is reused. |
 //! | undelete | stale checkpoint entries removed and the saved ones written, then the rename (`undeleted.rs`) |
 //! | restored backup | every batch verified and synced, then the checkpoints (`short_logs.rs`) |
 //!

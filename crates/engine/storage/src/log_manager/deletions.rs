@@ -64,7 +64,7 @@ impl LogManager {
         for (dir, mut deletions) in by_dir {
             if let Err(error) = self.fs.sync_dir(&dir) {
                 tracing::warn!(log_dir = %dir.display(), logs = deletions.len(), %error, "failed to sync a log directory; its deleted logs stay on disk until the next start");
-                // A restore must find them. The next startup removes or quarantines the others.
+                // An undelete must find them. The next startup removes or quarantines the others.
                 deletions.retain(|it| it.renamed.lock().clone().is_some_and(|path| self.is_kept(&path)));
             }
             self.deleted.lock().extend(deletions.iter().filter_map(|it| it.renamed.lock().take()));

@@ -38,7 +38,7 @@ impl LogManager {
 
     /// Returns the log of `partition`, opening it from disk or creating it in the directory with the fewest
     /// logs if necessary. Files of an older topic with the same name are quarantined under a name that ends
-    /// in `-stray`, unless that topic can be restored. Does not wait for other logs.
+    /// in `-stray`, unless that topic can be undeleted. Does not wait for other logs.
     ///
     /// # Errors
     /// The log's directory is offline, or the log fails to open. `Unreadable` is also returned for a while
@@ -197,7 +197,7 @@ impl LogManager {
     }
 
     /// Closes a log that is not in the metadata and durably renames its directory to end in `-stray`. The
-    /// files are kept for the operator to inspect. Those of a deleted topic that can be restored are kept for that instead.
+    /// files are kept for the operator to inspect. Those of a deleted topic that can be undeleted are kept for that instead.
     ///
     /// # Errors
     /// There is no such log, or its directory cannot be renamed. In the latter case the log is still closed.
@@ -228,7 +228,7 @@ impl LogManager {
         self.set_aside(&entry, &mut state, partition, Uuid::ZERO)
     }
 
-    /// Frees the log's name. Its files stay where a restore of their topic finds them, or else become strays.
+    /// Frees the log's name. Its files stay where an undelete of their topic finds them, or else become strays.
     pub(super) fn set_aside(
         &self,
         entry: &Arc<Entry>,
@@ -262,7 +262,7 @@ impl LogManager {
             log.close();
         }
         if suffix == DELETE_SUFFIX && entry.dir.is_offline() && self.is_kept(&from) {
-            // A restore may need the log's checkpoints and journal entries, so the next start repeats the deletion.
+            // An undelete may need the log's checkpoints and journal entries, so the next start repeats the deletion.
             entry.dir.release_log(partition);
             self.unlist(entry, state, partition);
             return Err(LogManagerError::Offline { dir: dir.to_owned() });

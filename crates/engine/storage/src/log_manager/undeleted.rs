@@ -1,8 +1,8 @@
-//! Restores the logs of a deleted topic, whose files are kept in directories that end in `-delete`.
+//! Undeletes the logs of a deleted topic, whose files are kept in directories that end in `-delete`.
 //!
 //! ```text
-//! keep_deleted ─▶ deleted: a note goes with the files ─▶ stay ─┬─ release_deleted ─▶ removed with the next remove_deleted
-//!                                                              └─ comes_back ─▶ retry_unreadable looks for them ─▶ opened
+//! keep_deleted ─▶ the log is deleted, and its directory gets a marker file ─┬─ release_deleted ───▶ the next remove_deleted removes it
+//!                                                                           └─ schedule_undelete ─▶ retry_unreadable finds and opens it
 //! ```
 //!
 //! The log cannot be opened until its files are found, or a new empty log would be mistaken for the complete
@@ -29,58 +29,58 @@ use crate::fs::{Open, remove_if_exists};
 use crate::moved_dir::rename_dir;
 use crate::partition_metadata::{PARTITION_METADATA, encode_topic_id, load_topic_id};
 
-/// File with a log's checkpointed offsets at deletion: `topic partition start recovery-point high-watermark number`.
-const NOTE: &str = "deleted-log";
+/// The marker file of a deleted log, with its checkpointed offsets: `topic partition start recovery-point high-watermark sequence-number`.
+const MARKER: &str = "deleted-log";
 /// File that lists the partitions of a deleted topic that had no files here because they were never written
 /// to. It has its own directory.
 const NEVER_CREATED: &str = "never-begun";
 
-/// The log directory and the path of a deleted log, and its note.
-type DeletedLog = (Arc<LogDir>, PathBuf, Option<Note>);
+/// The log directory and the path of a deleted log, and its marker.
+type DeletedLog = (Arc<LogDir>, PathBuf, Option<Marker>);
 
-struct Note {
+struct Marker {
     partition: TopicPartition,
     /// `None` if the log had never been checkpointed. The file then has `-` for each offset.
     offsets: Option<LogOffsets>,
-    /// Higher than that of every earlier note on this broker. 0 if an earlier release wrote it.
+    /// The sequence number of the deletion on this broker, which shows the newest of several copies. 0 if an earlier release wrote the file.
     number: u64,
 }
 
-/// Deleted topics that can still be restored.
+/// Deleted topics that can still be undeleted.
 #[derive(Debug, Default)]
-pub(super) struct RestorableTopics {
+pub(super) struct KeptTopics {
     /// For each topic, the partitions that had no files here, or `None` if that is not known yet.
     topics: HashMap<Uuid, Option<BTreeSet<i32>>>,
     /// Partitions without files that are not yet recorded on disk.
     unpersisted: HashMap<Uuid, Vec<TopicPartition>>,
-    /// The topics that are being restored, and have not been deleted again since.
-    restoring: HashSet<Uuid>,
-    /// The number of restores that were scheduled.
-    restores: u64,
-    /// The highest known number of a note.
-    last_note: u64,
-    /// Whether that includes the notes of earlier processes.
-    has_read_notes: bool,
+    /// The topics that are being undeleted, and have not been deleted again since.
+    undeleting: HashSet<Uuid>,
+    /// The number of undeletes that were scheduled.
+    undeletes: u64,
+    /// The highest sequence number among the marker files that this process has written or read.
+    last_marker: u64,
+    /// Whether all marker files of earlier processes have been read.
+    has_read_markers: bool,
 }
 
-impl RestorableTopics {
-    /// Keeps only the topics that are being restored.
+impl KeptTopics {
+    /// Keeps only the topics that are being undeleted.
     pub(super) fn release_deleted(&mut self) {
-        self.topics.retain(|id, _| self.restoring.contains(id));
-        self.unpersisted.retain(|id, _| self.restoring.contains(id));
+        self.topics.retain(|id, _| self.undeleting.contains(id));
+        self.unpersisted.retain(|id, _| self.undeleting.contains(id));
     }
 }
 
 impl LogManager {
-    /// Keeps the files of this deleted topic so that it can be restored. They are still removed if the disk
+    /// Keeps the files of this deleted topic so that it can be undeleted. They are still removed if the disk
     /// fills up.
     pub fn keep_deleted(&self, topic_id: Uuid) {
         let mut kept = self.kept.lock();
         kept.topics.entry(topic_id).or_default();
-        kept.restoring.remove(&topic_id);
+        kept.undeleting.remove(&topic_id);
     }
 
-    /// Records that these partitions of a topic being deleted never had files here, so they are restored
+    /// Records that these partitions of a topic being deleted never had files here, so they are undeleted
     /// empty.
     pub fn never_created(&self, topic_id: Uuid, partitions: Vec<TopicPartition>) {
         let mut kept = self.kept.lock();
@@ -93,7 +93,7 @@ impl LogManager {
         }
     }
 
-    /// Persists [`Self::never_created`] for the next startup. The note is not synced: without it, those logs
+    /// Persists [`Self::never_created`] for the next startup. The file is not synced: without it, those logs
     /// are reported as lost.
     pub(super) fn persist_never_created(&self) {
         let unpersisted = std::mem::take(&mut self.kept.lock().unpersisted);
@@ -121,20 +121,20 @@ impl LogManager {
             return known.contains(&partition.partition);
         }
         let deleted = self.deleted.lock().clone();
-        let notes = deleted.iter().filter_map(|path| {
-            let note = load_text(&*self.fs, &path.join(NEVER_CREATED)).ok()??;
+        let markers = deleted.iter().filter_map(|path| {
+            let marker = load_text(&*self.fs, &path.join(NEVER_CREATED)).ok()??;
             let id = load_topic_id(&*self.fs, &path.join(PARTITION_METADATA)).ok()?;
-            (id == Some(topic_id)).then_some(note)
+            (id == Some(topic_id)).then_some(marker)
         });
-        let numbers: BTreeSet<i32> = notes
-            .flat_map(|note| note.lines().filter_map(|line| line.parse().ok()).collect::<Vec<_>>())
+        let numbers: BTreeSet<i32> = markers
+            .flat_map(|marker| marker.lines().filter_map(|line| line.parse().ok()).collect::<Vec<_>>())
             .collect();
         let is_one = numbers.contains(&partition.partition);
         self.kept.lock().topics.insert(topic_id, Some(numbers));
         is_one
     }
 
-    /// Stops keeping the topic's files, once it can no longer be restored.
+    /// Stops keeping the topic's files, once it can no longer be undeleted.
     pub fn release_deleted(&self, topic_id: Uuid) {
         self.kept.lock().topics.remove(&topic_id);
     }
@@ -150,7 +150,7 @@ impl LogManager {
         unless_malformed(load_topic_id(&*self.fs, &dir.join(PARTITION_METADATA)))
     }
 
-    /// Makes the records of a restorable log durable in its own files, before the journal forgets them. That includes those that still
+    /// Makes the records of a kept log durable in its own files, before the journal forgets them. That includes those that still
     /// await their flush, since a follower's high watermark may count them.
     pub(super) fn save_journaled(&self, entry: &Entry, state: &State, partition: &TopicPartition) {
         let is_kept = |topic_id: &Uuid| self.kept.lock().topics.contains_key(topic_id);
@@ -183,7 +183,7 @@ impl LogManager {
         }
     }
 
-    /// Saves the log's checkpointed offsets in its directory before the checkpoints drop them. The note is synced, because
+    /// Saves the log's checkpointed offsets in its directory before the checkpoints drop them. The marker is synced, because
     /// it also tells this directory from older copies that a move or a backup has left behind.
     pub(super) fn save_offsets(&self, entry: &Entry, state: &State, partition: &TopicPartition, dir: &Path) {
         if self.kept.lock().topics.is_empty() {
@@ -209,17 +209,17 @@ impl LogManager {
             Some(LogOffsets { recovery_point, log_start_offset, high_watermark, .. }) => {
                 format!("{log_start_offset} {recovery_point} {high_watermark}")
             }
-            // A deletion whose rename failed has written the note, and dropped the checkpoints.
-            None if self.fs.exists(&dir.join(NOTE)) || !self.fs.exists(dir) => return,
+            // A deletion whose rename failed has written the marker, and dropped the checkpoints.
+            None if self.fs.exists(&dir.join(MARKER)) || !self.fs.exists(dir) => return,
             None => "- - -".to_owned(),
         };
-        let path = dir.join(NOTE);
-        let written = self.next_note_number(partition).and_then(|number| {
-            let note = format!("{} {} {offsets} {number}\n", partition.topic, partition.partition);
-            // A power loss after an earlier restore may have left its note.
+        let path = dir.join(MARKER);
+        let written = self.next_marker_number(partition).and_then(|number| {
+            let marker = format!("{} {} {offsets} {number}\n", partition.topic, partition.partition);
+            // A power loss after an earlier undelete may have left its marker.
             remove_if_exists(&*self.fs, &path)?;
             let file = self.fs.open(&path, Open::CreateNew)?;
-            file.write_at(&[IoSlice::new(note.as_bytes())], 0)?;
+            file.write_at(&[IoSlice::new(marker.as_bytes())], 0)?;
             file.sync_data()?;
             self.fs.sync_dir(dir)
         });
@@ -229,14 +229,14 @@ impl LogManager {
         }
     }
 
-    /// Fails if an earlier note of the partition cannot be read, because a lower number would make a restore prefer that log.
-    fn next_note_number(&self, partition: &TopicPartition) -> io::Result<u64> {
+    /// Fails if an earlier marker of the partition cannot be read, because a lower number would make an undelete prefer that log.
+    fn next_marker_number(&self, partition: &TopicPartition) -> io::Result<u64> {
         let (mut earlier, mut has_read_all) = (0, true);
-        if !self.kept.lock().has_read_notes {
+        if !self.kept.lock().has_read_markers {
             let deleted = self.deleted.lock().clone();
             for path in deleted {
-                match self.note_in(&path) {
-                    Ok(note) => earlier = earlier.max(note.map_or(0, |note| note.number)),
+                match self.marker_in(&path) {
+                    Ok(marker) => earlier = earlier.max(marker.map_or(0, |marker| marker.number)),
                     Err(TextFileError::Io { source, .. }) if may_be_of(&path, &dir_name(partition)) => {
                         return Err(source);
                     }
@@ -245,24 +245,24 @@ impl LogManager {
             }
         }
         let mut kept = self.kept.lock();
-        kept.has_read_notes |= has_read_all;
-        kept.last_note = kept.last_note.max(earlier).saturating_add(1);
-        Ok(kept.last_note)
+        kept.has_read_markers |= has_read_all;
+        kept.last_marker = kept.last_marker.max(earlier).saturating_add(1);
+        Ok(kept.last_marker)
     }
 
-    fn note_in(&self, dir: &Path) -> Result<Option<Note>, TextFileError> {
-        Ok(unless_malformed(load_text(&*self.fs, &dir.join(NOTE)))?.and_then(|text| parse(&text)))
+    fn marker_in(&self, dir: &Path) -> Result<Option<Marker>, TextFileError> {
+        Ok(unless_malformed(load_text(&*self.fs, &dir.join(MARKER)))?.and_then(|text| parse(&text)))
     }
 
-    /// Schedules the restore of a topic; `partitions` must be all its partitions on this broker. The next
+    /// Schedules the undelete of a topic; `partitions` must be all its partitions on this broker. The next
     /// [`Self::retry_unreadable`] searches for their files and places those without any in
     /// [`Uuid::LOST_DIR`]. The files are kept until then.
-    pub fn schedule_restore(&self, partitions: &[TopicPartition], topic_id: Uuid) {
+    pub fn schedule_undelete(&self, partitions: &[TopicPartition], topic_id: Uuid) {
         let mut kept = self.kept.lock();
         kept.topics.entry(topic_id).or_default();
-        kept.restoring.insert(topic_id);
-        kept.restores += 1;
-        self.unreadable.schedule_restore(partitions, topic_id, Search::Due(kept.restores));
+        kept.undeleting.insert(topic_id);
+        kept.undeletes += 1;
+        self.unreadable.schedule_undelete(partitions, topic_id, Search::Due(kept.undeletes));
     }
 
     /// Returns whether the partition has no log here, but may have a deleted one of this topic.
@@ -287,11 +287,11 @@ impl LogManager {
         self.unreadable.allow_empty_restart(partition);
     }
 
-    /// Finds a deleted log's files and restores the log. Returns false if there are none.
+    /// Finds a deleted log's files and undeletes the log. Returns false if there are none.
     ///
     /// # Errors
     /// The OS error, or a directory is offline. The call may be retried.
-    pub(super) fn restore_deleted(
+    pub(super) fn undelete_log(
         &self,
         partition: &TopicPartition,
         topic_id: Uuid,
@@ -300,8 +300,8 @@ impl LogManager {
         if let Some(dir) = self.dirs.iter().find(|dir| dir.is_offline()) {
             return Err(LogManagerError::Offline { dir: dir.path().to_owned() });
         }
-        let is_restoring = || self.kept.lock().restoring.contains(&topic_id);
-        if self.dir_of(partition).is_some_and(|dir| !self.fs.exists(&dir)) && is_restoring() {
+        let is_undeleting = || self.kept.lock().undeleting.contains(&topic_id);
+        if self.dir_of(partition).is_some_and(|dir| !self.fs.exists(&dir)) && is_undeleting() {
             // An earlier search opened this empty log just after the topic was deleted again.
             self.delete_later(partition);
         }
@@ -321,7 +321,7 @@ impl LogManager {
                 }
                 return Ok(true);
             }
-            if !is_restoring() {
+            if !is_undeleting() {
                 return Err(name_in_use());
             }
             self.set_aside(&entry, &mut state, partition, topic_id)?;
@@ -338,7 +338,7 @@ impl LogManager {
             .inspect_err(|_| self.unlist(&entry, &mut state, partition))
     }
 
-    /// Completes a deletion whose rename has failed, or undoes a restore that has failed after its rename. Either leaves files under
+    /// Completes a deletion whose rename has failed, or undoes an undelete that has failed after its rename. Either leaves files under
     /// the log's name, but no entry.
     fn set_aside_unlisted(&self, partition: &TopicPartition, salt: Uuid) -> Result<(), LogManagerError> {
         let Some(dir) = self.dir_of_unlisted(partition) else { return Ok(()) };
@@ -366,18 +366,18 @@ impl LogManager {
     fn rename_back(
         &self,
         partition: &TopicPartition,
-        (dir, path, note): &DeletedLog,
+        (dir, path, marker): &DeletedLog,
     ) -> Result<(), LogManagerError> {
         dir.forget_durably(&*self.fs, partition)?;
         dir.add_log(partition)?;
-        if let Some(Note { offsets: Some(offsets), .. }) = note {
+        if let Some(Marker { offsets: Some(offsets), .. }) = marker {
             dir.store_offsets_of(&*self.fs, partition, offsets)
                 .inspect_err(|_| dir.release_log(partition))?;
         }
         let to = dir.path().join(dir_name(partition));
         let renamed = rename_dir(&*self.fs, path, &to)
             .and_then(|()| self.fs.sync_dir(dir.path()))
-            .and_then(|()| remove_if_exists(&*self.fs, &to.join(NOTE)))
+            .and_then(|()| remove_if_exists(&*self.fs, &to.join(MARKER)))
             .inspect_err(|_| dir.release_log(partition));
         renamed.map_err(|source| LogManagerError::Io { path: path.clone(), source })?;
         self.deleted.lock().retain(|deleted| deleted != path);
@@ -401,32 +401,28 @@ impl LogManager {
             if self.topic_id_in(&path)? != Some(topic_id) {
                 continue;
             }
-            let note = self.note_in(&path)?;
-            let is_its_own = match &note {
-                Some(note) => note.partition == *partition,
+            let marker = self.marker_in(&path)?;
+            let is_its_own = match &marker {
+                Some(marker) => marker.partition == *partition,
                 None => path
                     .file_name()
                     .is_some_and(|found| found.to_string_lossy().starts_with(&format!("{name}."))),
             };
-            found.extend(is_its_own.then(|| (Arc::clone(dir), path, note)));
+            found.extend(is_its_own.then(|| (Arc::clone(dir), path, marker)));
         }
         // A replica that moved away and back has left older directories too, as has a backup. Their offsets may be higher than
         // those that a crash has left in the checkpoints.
-        Ok(found.into_iter().max_by_key(|(.., note)| {
-            note.as_ref()
-                .map(|note| (note.number, note.offsets.map(|it| (it.high_watermark, it.recovery_point))))
+        Ok(found.into_iter().max_by_key(|(.., marker)| {
+            marker.as_ref().map(|marker| {
+                (marker.number, marker.offsets.map(|it| (it.high_watermark, it.recovery_point)))
+            })
         }))
     }
 
-    /// Tries to restore a log and returns whether it succeeded. A log that was found is opened next; a
+    /// Tries to undelete a log and returns whether it succeeded. A log that was found is opened next; a
     /// missing one goes offline. After the topic's last log, its remaining deleted files may be removed.
-    pub(super) fn try_restore_deleted(
-        &self,
-        partition: &TopicPartition,
-        topic_id: Uuid,
-        search: Search,
-    ) -> bool {
-        let found = match self.restore_deleted(partition, topic_id) {
+    pub(super) fn try_undelete(&self, partition: &TopicPartition, topic_id: Uuid, search: Search) -> bool {
+        let found = match self.undelete_log(partition, topic_id) {
             Ok(found) => found,
             Err(error) => {
                 tracing::warn!(%partition, %error, "failed to restore a log of a deleted topic; will retry");
@@ -437,7 +433,7 @@ impl LogManager {
         if !self.unreadable.record_search(partition, search, found) {
             return false;
         }
-        if !self.unreadable.is_searching(topic_id) && kept.restoring.remove(&topic_id) {
+        if !self.unreadable.is_searching(topic_id) && kept.undeleting.remove(&topic_id) {
             kept.topics.remove(&topic_id);
         }
         drop(kept);
@@ -465,8 +461,8 @@ fn name_in_use() -> LogManagerError {
     }
 }
 
-fn parse(note: &str) -> Option<Note> {
-    let mut words = note.split_whitespace();
+fn parse(marker: &str) -> Option<Marker> {
+    let mut words = marker.split_whitespace();
     let partition = TopicPartition { topic: words.next()?.into(), partition: words.next()?.parse().ok()? };
     let offsets = match [words.next()?, words.next()?, words.next()?] {
         ["-", "-", "-"] => None,
@@ -481,5 +477,5 @@ fn parse(note: &str) -> Option<Note> {
         }
     };
     let number = words.next().map_or(Some(0), |number| number.parse().ok())?;
-    Some(Note { partition, offsets, number })
+    Some(Marker { partition, offsets, number })
 }

@@ -37,7 +37,7 @@ struct Attempt {
     reason: String,
     wait_ms: i64,
     next: Millis,
-    /// Set if the log's files must first be restored from a deleted topic.
+    /// Set if the log's files must first be undeleted from a deleted topic.
     search: Option<Search>,
 }
 
@@ -50,8 +50,8 @@ pub(super) enum Search {
 }
 
 impl Unreadable {
-    /// See [`LogManager::schedule_restore`].
-    pub(super) fn schedule_restore(&self, partitions: &[TopicPartition], topic_id: Uuid, search: Search) {
+    /// See [`LogManager::schedule_undelete`].
+    pub(super) fn schedule_undelete(&self, partitions: &[TopicPartition], topic_id: Uuid, search: Search) {
         let reason = "still searching for the files of the deleted topic".to_owned();
         let attempt = Attempt { topic_id, reason, wait_ms: 0, next: Millis(0), search: Some(search) };
         // Insert all under one lock: the topic's search counts as finished when none is due.
@@ -140,7 +140,7 @@ impl LogManager {
         now: Millis,
     ) -> Result<T, LogManagerError> {
         let mut attempts = self.unreadable.0.lock();
-        // A topic of this name was restored while the log was being opened. Its files must still be searched for.
+        // A topic of this name was undeleted while the log was being opened. Its files must still be searched for.
         if attempts.get(partition).is_some_and(|last| last.search.is_some()) {
             return opened;
         }
@@ -226,7 +226,7 @@ impl LogManager {
                     false
                 }
                 Some(Search::NotFound) => false,
-                Some(search) => self.try_restore_deleted(&partition, topic_id, search),
+                Some(search) => self.try_undelete(&partition, topic_id, search),
                 None => true,
             };
             // The topic may have been deleted during the search. `get_or_create` records the result.

@@ -87,8 +87,8 @@ fn damage_batch(world: &World, node: &Node) -> Option<()> {
     let (disk, dir) = (node.disk.borrow(), Path::new(pick(&world.plan.log_dirs)));
     let [committed, flushed] = [REPLICATION_OFFSET_CHECKPOINT, RECOVERY_POINT_CHECKPOINT]
         .map(|name| load_offsets(&disk.fs, &dir.join(name)).unwrap_or_default());
-    // A restored topic's files are out of the scrubber's reach for a while.
-    let logs = committed.iter().filter(|_| !world.restores_topics.get());
+    // An undeleted topic's files are out of the scrubber's reach for a while.
+    let logs = committed.iter().filter(|_| !world.undeletes_topics.get());
     let (id, committed) = shuffled(logs.collect()).pop()?;
     let log_dir = dir.join(id.to_string());
     let name = shuffled(disk.fs.read_dir(&log_dir).ok()?).into_iter().find(|name| name.ends_with(".log"))?;
@@ -159,7 +159,7 @@ async fn damage_any_file(world: &World, node: &Node) -> Option<()> {
 /// Returns the name of the log that a file below `/disk/DIR` belongs to.
 fn log_of(path: &Path) -> Option<String> {
     let name = path.parent()?.iter().nth(3)?.to_str()?;
-    // The directory of a deleted topic can be restored.
+    // The directory of a deleted topic can be undeleted.
     let restored = name.rsplit_once('.').filter(|(_, suffix)| suffix.ends_with("-delete"));
     Some(restored.map_or(name, |(log, _)| log).to_owned())
 }

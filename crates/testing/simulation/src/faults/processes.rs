@@ -108,7 +108,7 @@ impl ProcessFault {
             }
             CopiedDisks
                 if nodes.len() == world.nodes.len()
-                    && !world.restores_topics.get()
+                    && !world.undeletes_topics.get()
                     && world.claim_any_disks() =>
             {
                 return return_with_copies(world, nodes, duration).await;
@@ -223,7 +223,7 @@ async fn crash_staggered(world: &World, nodes: &[&Node]) {
     }
 }
 
-/// A restored partition waits for an operator if its last leader had synced none of its files. Never returns.
+/// An undeleted partition waits for an operator if its last leader had synced none of its files. Never returns.
 async fn elect_without_last_leader(world: &World) {
     loop {
         sleep(Duration::from_secs(10)).await;
@@ -256,11 +256,11 @@ async fn cut_at_rare_moment(world: &World, nodes: &[&Node], count: u32) {
     nodes.iter().for_each(|node| node.cut_power());
 }
 
-/// Waits for the restore of a topic, or for one of the node's next `count` disk operations of a kind, or log events of that node or the clients.
+/// Waits for the undelete of a topic, or for one of the node's next `count` disk operations of a kind, or log events of that node or the clients.
 async fn await_rare_moment(world: &World, node: &Node, count: u32) {
     use Operation::*;
     let count = rand::random_range(1..=count);
-    if world.restores_topics.get() && one_in(4) {
+    if world.undeletes_topics.get() && one_in(4) {
         drop(timeout(RARE_MOMENT_WAIT_MAX, history::after_message("topic restored")).await);
         pause(0..=pick(&[5, 20, 200])).await;
     } else if count == 1 && one_in(2) {

@@ -24,7 +24,7 @@ use crate::world::{World, eventually};
 
 const REGISTRATION_WAIT_MAX: Duration = Duration::from_secs(5);
 
-/// Deletes topics and restores them.
+/// Deletes topics and undeletes them.
 pub(super) async fn undelete(world: Rc<World>) -> Workload {
     let is_kept = |topic: &&str| {
         world.ledgers.borrow().get(topic).is_some_and(|ledger| ledger.policy == Policy::KeepAll)
@@ -33,7 +33,7 @@ pub(super) async fn undelete(world: Rc<World>) -> Workload {
         .into_iter()
         .filter(is_kept)
         .collect();
-    world.restores_topics.set(true);
+    world.undeletes_topics.set(true);
     Box::pin(async move {
         let client = world.client();
         while world.is_active() && !topics.is_empty() {

@@ -34,13 +34,13 @@ const RETAINED_BYTES: usize = 20_000;
 const OLD_MS: i64 = 2 * 86_400_000;
 
 pub(super) async fn plain(world: Rc<World>) -> Workload {
-    let ledger = world.create_ledger("plain", Policy::KeepAll, restorable()).await;
+    let ledger = world.create_ledger("plain", Policy::KeepAll, undelete_settings()).await;
     without_final_check(async move { write_and_read(&world, &ledger).await })
 }
 
 /// After a crash of all its replicas, only a comparison of their logs can tell which one is complete.
 pub(super) async fn unsynced(world: Rc<World>) -> Workload {
-    let mut configs = restorable();
+    let mut configs = undelete_settings();
     configs.extend(settings(&[
         ("flush.messages", "9223372036854775807"),
         ("unclean.leader.election.enable", pick(&["true", "false"])),
@@ -56,7 +56,7 @@ pub(super) async fn compacted(world: Rc<World>) -> Workload {
 
 pub(super) async fn trimmed(world: Rc<World>) -> Workload {
     let (policy, configs) = if world.plan.focus == Focus::Undelete || !one_in(3) {
-        (Policy::KeepAll, restorable())
+        (Policy::KeepAll, undelete_settings())
     } else {
         retention(4_000)
     };
@@ -67,7 +67,8 @@ pub(super) async fn trimmed(world: Rc<World>) -> Workload {
 }
 
 pub(super) async fn tiered(world: Rc<World>) -> Workload {
-    let (policy, mut configs) = if one_in(3) { retention(20_000) } else { (Policy::KeepAll, restorable()) };
+    let (policy, mut configs) =
+        if one_in(3) { retention(20_000) } else { (Policy::KeepAll, undelete_settings()) };
     configs.extend(tiering());
     let ledger = world.create_ledger("tiered", policy, configs).await;
     Box::pin(async move {
@@ -98,7 +99,7 @@ pub(super) fn tiering() -> Settings {
 }
 
 /// Keeps a deleted topic's files for longer than a run.
-pub(super) fn restorable() -> Settings {
+pub(super) fn undelete_settings() -> Settings {
     settings(&[("file.delete.delay.ms", "86400000")])
 }
 
@@ -223,7 +224,7 @@ impl<'a> Producer<'a> {
         // The broker's state can change between the batches, while the client has yet to read a response.
         let (gap, is_connected) = (pick(&[Duration::ZERO, millis(1..=100)]), Cell::new(true));
         // A broker exempts a topic that has been deleted, whose producers may continue their sequences.
-        let is_lost = std::mem::take(&mut self.loses_request) && !self.world.restores_topics.get();
+        let is_lost = std::mem::take(&mut self.loses_request) && !self.world.undeletes_topics.get();
         let send = async |(index, (request, _)): (u32, &(ProduceRequest, _))| {
             if !gap.is_zero() {
                 sleep(gap * index).await;

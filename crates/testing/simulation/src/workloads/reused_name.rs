@@ -1,4 +1,4 @@
-//! Transactions on a name under which topics take turns: one is deleted, and another is created or restored. Each transaction must
+//! Transactions on a name under which topics take turns: one is deleted, and another is created or undeleted. Each transaction must
 //! end in all of them, with the same outcome.
 
 use std::collections::BTreeSet;
@@ -10,7 +10,7 @@ use futures_util::future::join_all;
 use model::Uuid;
 use tracing::info;
 
-use super::records::restorable;
+use super::records::undelete_settings;
 use super::transactions::write_unplaced;
 use super::{FinalCheck, Workload};
 use crate::convergence::read_whole;
@@ -25,12 +25,12 @@ const PRODUCERS: usize = 12;
 const TOPICS_MAX: usize = 8;
 
 pub(super) async fn prepare(world: Rc<World>) -> Workload {
-    world.restores_topics.set(true);
+    world.undeletes_topics.set(true);
     world.keeps_topics_deleted.set(true);
     // Only a single replica lets a leader that lags commit anything.
     let replicas = (!one_in(4)).then_some(1);
     world.has_few_replicas.update(|has_few| has_few || replicas.is_some());
-    world.create_topic_with_replicas(NAME, PARTITIONS, replicas, restorable()).await;
+    world.create_topic_with_replicas(NAME, PARTITIONS, replicas, undelete_settings()).await;
     let ledger = Ledger::new(NAME, PARTITIONS, Policy::KeepAll);
     Box::pin(async move {
         let producers = join_all((0..PRODUCERS).map(|index| write_unplaced(&world, &ledger, index)));
@@ -56,7 +56,7 @@ async fn take_turns(world: &World, replicas: Option<i16>) {
         let deleted = client.retry(deleted_namesakes).await;
         if deleted.is_empty() || deleted.len() + 1 < topics_max && one_in(2) {
             client.retry(async |cluster| free_name(cluster, None).await).await;
-            world.create_topic_with_replicas(NAME, PARTITIONS, replicas, restorable()).await;
+            world.create_topic_with_replicas(NAME, PARTITIONS, replicas, undelete_settings()).await;
         } else {
             let wanted = pick(&deleted);
             client.retry(async |cluster| restore(cluster, wanted).await).await;

@@ -21,7 +21,7 @@ use protocol::messages::txn_offset_commit::{
 use tracing::debug;
 
 use super::offsets::{self, committed_offsets};
-use super::records::{choose_key, compaction, delete_records, read, restorable, tiering};
+use super::records::{choose_key, compaction, delete_records, read, tiering, undelete_settings};
 use super::{FinalCheck, Workload};
 use crate::clients::{Client, Identity, check, new_batch, produce, produce_request, push};
 use crate::focus::Focus;
@@ -59,13 +59,13 @@ pub(super) async fn prepare(world: Rc<World>) -> Workload {
             .create_ledger(
                 "tiered_transactions",
                 Policy::KeepAll,
-                restorable().into_iter().chain(tiering()).collect(),
+                undelete_settings().into_iter().chain(tiering()).collect(),
             )
             .await
     } else if is_compacted {
         world.create_ledger("transactions", Policy::Compaction, compaction()).await
     } else {
-        world.create_ledger("transactions", Policy::KeepAll, restorable()).await
+        world.create_ledger("transactions", Policy::KeepAll, undelete_settings()).await
     };
     let is_trimmed = ledger.policy == Policy::KeepAll && one_in(3);
     offsets::create_topic(&world).await;
@@ -162,7 +162,7 @@ impl<'a> Producer<'a> {
             }
         }
         // Once the faults have ended, a transaction must be able to commit.
-        while self.has_offsets && !self.world.restores_topics.get() {
+        while self.has_offsets && !self.world.undeletes_topics.get() {
             self.init().await;
             let transaction = self.world.new_id();
             if self.transact(transaction).await.is_ok()

@@ -3,11 +3,13 @@
 use std::collections::BTreeSet;
 
 use client::ClientError;
+use client::admin::private::read_tag;
 use model::BrokerId;
-use protocol::damaged_records::{DamagedRange, DamagedRanges, LIST_TAG, SKIP_TAG, state};
+use protocol::Bytes;
+use protocol::damaged_records::{DamagedRange, DamagedRanges, state};
 use protocol::messages::alter_replica_log_dirs::AlterReplicaLogDirsRequest;
 use protocol::messages::describe_log_dirs::DescribeLogDirsRequest;
-use protocol::{Bytes, Message as _};
+use protocol::tags;
 use serde_json::{Value, json};
 
 use crate::common::Session;
@@ -66,15 +68,15 @@ pub(super) async fn run(
 async fn list(session: &Session, broker: BrokerId, topic: &str) -> Result<Vec<DamagedRange>, Failure> {
     let mut request =
         DescribeLogDirsRequest { topics: Some(Vec::new()), ..DescribeLogDirsRequest::default() };
-    request.unknown_tags.push(LIST_TAG, Bytes::copy_from_slice(topic.as_bytes()));
+    request.unknown_tags.set(tags::DAMAGED_TOPIC, &Bytes::copy_from_slice(topic.as_bytes()));
     let response = session.cluster.send_to(broker, &request).await?;
     ClientError::check(response.error_code, None, || format!("damaged records of broker {broker}"))?;
-    let Some(listed) = response.unknown_tags.get(LIST_TAG) else {
+    let Some(listed) = read_tag(&response.unknown_tags, tags::DAMAGED_RANGES)? else {
         let message =
             format!("broker {broker} cannot skip damaged records: it is Apache Kafka or an older Ottla");
         return Err(Failure::new("UNSUPPORTED_VERSION", message));
     };
-    Ok(DamagedRanges::from_bytes(listed.clone(), 0).map_err(invalid)?.ranges)
+    Ok(listed.ranges)
 }
 
 async fn skip(
@@ -84,20 +86,16 @@ async fn skip(
 ) -> Result<Vec<DamagedRange>, Failure> {
     let mut request = AlterReplicaLogDirsRequest::default();
     let ranges = DamagedRanges { ranges, ..DamagedRanges::default() };
-    request.unknown_tags.push(SKIP_TAG, ranges.to_bytes(0).map_err(invalid)?);
+    request.unknown_tags.set(tags::SKIP_DAMAGED, &ranges);
     let response = session.cluster.send_to(broker, &request).await?;
     // The response has no error code of its own, and this broker has just shown that it knows the tag.
-    let Some(results) = response.unknown_tags.get(SKIP_TAG) else {
+    let Some(results) = read_tag(&response.unknown_tags, tags::SKIP_DAMAGED)? else {
         let message = format!(
             "broker {broker} refused to skip records: that needs the Alter permission on the cluster"
         );
         return Err(Failure::new("CLUSTER_AUTHORIZATION_FAILED", message));
     };
-    Ok(DamagedRanges::from_bytes(results.clone(), 0).map_err(invalid)?.ranges)
-}
-
-fn invalid(error: impl std::fmt::Display) -> ClientError {
-    ClientError::Invalid(format!("invalid list of damaged records: {error}"))
+    Ok(results.ranges)
 }
 
 fn report(outcome: &mut Outcome, broker: BrokerId, range: &DamagedRange) {

@@ -16,7 +16,7 @@ pub(crate) struct UndeleteArgs {
     /// The topic's name, or its id if several topics with that name were deleted
     #[arg(value_name = "TOPIC", required_unless_present = "list")]
     topic: Option<String>,
-    /// List the topics that can be restored, and for how long
+    /// List the topics that can be undeleted, and for how long
     #[arg(long, conflicts_with = "topic")]
     list: bool,
     #[command(flatten)]

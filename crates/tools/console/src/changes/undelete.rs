@@ -1,4 +1,4 @@
-//! Lists and restores deleted topics. They are named by id, because one name can have been deleted several times.
+//! Lists and undeletes deleted topics. They are named by id, because one name can have been deleted several times.
 
 use axum::http::StatusCode;
 use client::admin::deleted_topics;

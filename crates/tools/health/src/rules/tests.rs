@@ -154,7 +154,9 @@ fn disks_are_judged_by_their_free_space() {
 fn node_reports_reveal_local_findings_wrong_addresses_and_clock_skew() {
     let state = |node_id, clock_offset_ms| {
         let findings = vec![checks::COMPACTION_FAILED.finding("broker", format!("from {node_id}"))];
-        let report = NodeReport::decode(&NodeReport { node_id, time_ms: 0, findings }.encode());
+        let mut fields = protocol::UnknownTags::default();
+        NodeReport { node_id, time_ms: 0, findings }.write(&mut fields);
+        let report = NodeReport::read(&fields);
         BrokerState { log_dirs: Vec::new(), report, clock_offset_ms: Some(clock_offset_ms) }
     };
     let mut snapshot = cluster(&["a", "a"], &[]);

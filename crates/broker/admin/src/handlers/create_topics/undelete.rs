@@ -1,13 +1,13 @@
-//! Lists and restores deleted topics. `ottla topic undelete` requests this through Ottla's own tagged fields.
+//! Lists and undeletes deleted topics. `ottla topic undelete` requests this through Ottla's own tagged fields.
 
 use model::{ApiError, ErrorCode, Uuid};
 use node::clock;
 use node::context::RequestContext;
-use protocol::Message as _;
-use protocol::deleted_topics::{DELETED_ID_TAG, DeletedTopic, DeletedTopics, LIST_TAG};
+use protocol::deleted_topics::{DeletedTopic, DeletedTopics};
 use protocol::messages::create_topics::{
     CreatableTopic, CreatableTopicResult, CreateTopicsRequest, CreateTopicsResponse,
 };
+use protocol::tags;
 use security::acl::{Operation, ResourceType};
 
 /// Returns the response if the request is about deleted topics.
@@ -16,12 +16,11 @@ pub(super) async fn answer(
     request: &CreateTopicsRequest,
 ) -> Option<CreateTopicsResponse> {
     let mut response = CreateTopicsResponse::default();
-    if request.unknown_tags.get(LIST_TAG).is_some() {
-        // The list fits, because both the number of names and their length are bounded.
-        response.unknown_tags.push(LIST_TAG, list(context).to_bytes(0).ok()?);
+    if request.unknown_tags.has(tags::DELETED_TOPICS) {
+        response.unknown_tags.set(tags::DELETED_TOPICS, &list(context));
         return Some(response);
     }
-    if !request.topics.iter().any(|topic| topic.unknown_tags.get(DELETED_ID_TAG).is_some()) {
+    if !request.topics.iter().any(|topic| topic.unknown_tags.has(tags::UNDELETE)) {
         return None;
     }
     for topic in &request.topics {
@@ -67,7 +66,7 @@ async fn restore(
     if !may(Operation::Create) || !may(Operation::Delete) {
         return Err(ApiError::new(ErrorCode::TopicAuthorizationFailed, "Authorization failed."));
     }
-    let id = topic.unknown_tags.get(DELETED_ID_TAG).and_then(|id| id.first_chunk().copied()).map(Uuid);
+    let id = topic.unknown_tags.read(tags::UNDELETE);
     // Authorization was by name, so the id must belong to a topic of that name.
     let image = context.node.image();
     let is_named =

@@ -5,7 +5,6 @@
 
 use std::time::Duration;
 
-use bytes::Buf as _;
 use model::{Offset, Uuid};
 use network::connection::Reply;
 use node::clock;
@@ -18,9 +17,8 @@ use super::read::{Limits, read_one};
 use super::replica;
 use crate::Context;
 use crate::fetch_session::FetchKey;
-use crate::replica_fetchers::REPORT_ENTRY_LEN;
 
-pub(super) fn handle(context: &Context, request: &FetchRequest, entries: &[u8]) -> Reply {
+pub(super) fn handle(context: &Context, request: &FetchRequest, entries: &[((Uuid, i32), Offset)]) -> Reply {
     let replica = replica(request);
     if replica.is_none() || !context.may(ResourceType::Cluster, CLUSTER_NAME) {
         return Reply::Close("only a broker with ClusterAction may report durable ends".to_owned());
@@ -33,11 +31,10 @@ pub(super) fn handle(context: &Context, request: &FetchRequest, entries: &[u8]) 
     }
     let limits = Limits { max_bytes: 0, isolation: FetchIsolation::LogEnd, replica, may_follow: false };
     let now = clock::now();
-    for mut entry in entries.chunks_exact(REPORT_ENTRY_LEN) {
-        let topic_id = Uuid::from_u128(entry.get_u128());
-        let key = FetchKey { topic_id, topic: Default::default(), partition: entry.get_i32() };
+    for &((topic_id, partition), durable_end) in entries {
+        let key = FetchKey { topic_id, topic: Default::default(), partition };
         let Some(requested) = session.partitions.mark_key(&key) else { continue };
-        requested.params.durable_end = Offset(entry.get_i64());
+        requested.params.durable_end = durable_end;
         // The fetch's next check of the partition repeats this, and reports any error.
         if let Some(watching) = &requested.watching {
             try_nonblocking(|| read_one(watching.partition(), requested.params, (0, false), limits, now));

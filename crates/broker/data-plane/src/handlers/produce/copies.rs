@@ -13,6 +13,7 @@ use model::{ErrorCode, Offset};
 use node::clock;
 use node::context::RequestContext;
 use protocol::messages::produce::{PartitionProduceData, PartitionProduceResponse, ProduceRequest};
+use protocol::tags;
 use replication::{Partition, PartitionError};
 use security::acl::{CLUSTER_NAME, Operation, ResourceType};
 use storage::log::{AppendError, CopiedBatches};
@@ -21,13 +22,9 @@ use super::ACKS_ALL;
 use super::appender::{Appended, Condition};
 use super::errors::{failed, not_appended};
 
-/// An int64: the source log's start offset in the request, and this log's end offset in the response. A
-/// broker without this extension omits it from the response.
-const COPIES_TAG: u32 = 20_000;
-
 /// Returns whether the request contains copies.
 pub(super) fn are_in(request: &ProduceRequest) -> bool {
-    partitions(request).any(|data| data.unknown_tags.get(COPIES_TAG).is_some())
+    partitions(request).any(|data| data.unknown_tags.has(tags::COPIES))
 }
 
 /// Checks that the client may import, and that the request contains nothing but copies.
@@ -46,8 +43,7 @@ fn partitions(request: &ProduceRequest) -> impl Iterator<Item = &PartitionProduc
 
 /// Returns the source log's start offset, or `None` for a producer's ordinary records.
 pub(super) fn log_start_offset(data: &PartitionProduceData) -> Option<Offset> {
-    let field = data.unknown_tags.get(COPIES_TAG)?;
-    field.as_ref().try_into().ok().map(i64::from_be_bytes).map(Offset)
+    data.unknown_tags.read(tags::COPIES)
 }
 
 pub(super) fn append(
@@ -90,6 +86,6 @@ pub(super) fn append(
 }
 
 fn with_end(mut response: PartitionProduceResponse, log_end_offset: Offset) -> PartitionProduceResponse {
-    response.unknown_tags.push(COPIES_TAG, Bytes::copy_from_slice(&log_end_offset.0.to_be_bytes()));
+    response.unknown_tags.set(tags::COPIES, &log_end_offset);
     response
 }

@@ -4,14 +4,14 @@ use std::collections::BTreeSet;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use findings::{NODE_REPORT_TAG, NodeReport, checks};
+use findings::{NodeReport, checks};
 use futures_util::future::join_all;
 use model::BrokerId;
 use network::peer::{NODE_SOFTWARE_NAME, PeerClient, PeerPool};
-use node::{CUT_OFF_TAG, Node};
-use protocol::Bytes;
+use node::Node;
 use protocol::messages::api_versions::ApiVersionsRequest;
 use protocol::messages::describe_log_dirs::DescribeLogDirsRequest;
+use protocol::tags;
 
 /// The first version of DescribeLogDirs with tagged fields.
 const VERSION: i16 = 2;
@@ -62,17 +62,17 @@ async fn has_controller(client: Arc<PeerClient>) -> bool {
         client_software_version: env!("CARGO_PKG_VERSION").into(),
         ..ApiVersionsRequest::default()
     };
-    request.unknown_tags.push(CUT_OFF_TAG, Bytes::new());
+    request.unknown_tags.mark(tags::CUT_OFF);
     let response = client.send(API_VERSIONS_VERSION, &request).await;
-    response.is_ok_and(|response| response.unknown_tags.get(CUT_OFF_TAG).is_none())
+    response.is_ok_and(|response| !response.unknown_tags.has(tags::CUT_OFF))
 }
 
 /// A broker that responds without a report, because of its release or an ACL, counts as replicating.
 async fn replicates(client: &PeerClient) -> bool {
     let mut request =
         DescribeLogDirsRequest { topics: Some(Vec::new()), ..DescribeLogDirsRequest::default() };
-    request.unknown_tags.push(NODE_REPORT_TAG, Bytes::new());
+    request.unknown_tags.mark(tags::NODE_REPORT);
     let Ok(response) = client.send(VERSION, &request).await else { return false };
-    let report = response.unknown_tags.get(NODE_REPORT_TAG).and_then(|bytes| NodeReport::decode(bytes));
+    let report = NodeReport::read(&response.unknown_tags);
     report.is_none_or(|report| report.findings.iter().all(|it| it.check != checks::BROKER_CUT_OFF.name))
 }

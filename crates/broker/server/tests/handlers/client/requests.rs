@@ -1,7 +1,6 @@
 //! Requests that the tests of several features need.
 
 use model::{BATCH_HEADER_LEN, BatchHeader, ErrorCode, Uuid};
-use protocol::deleted_topics::DELETED_ID_TAG;
 use protocol::messages::create_partitions::{CreatePartitionsRequest, CreatePartitionsTopic};
 use protocol::messages::create_topics::{CreatableTopic, CreateTopicsRequest};
 use protocol::messages::delete_topics::{DeleteTopicState, DeleteTopicsRequest};
@@ -17,6 +16,7 @@ use protocol::messages::offset_fetch::{
 };
 use protocol::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
 use protocol::messages::update_features::{FeatureUpdateKey, UpdateFeaturesRequest};
+use protocol::tags;
 use protocol::{Records, Str};
 use testkit::RawBatch;
 
@@ -82,7 +82,7 @@ impl Topic {
 
     pub(crate) fn undelete(&self) -> CreateTopicsRequest {
         let mut topic = CreatableTopic { name: self.name.clone(), ..Default::default() };
-        topic.unknown_tags.push(DELETED_ID_TAG, self.id.0.to_vec().into());
+        topic.unknown_tags.set(tags::UNDELETE, &self.id);
         CreateTopicsRequest { topics: vec![topic], timeout_ms: TIMEOUT_MS, ..Default::default() }
     }
 

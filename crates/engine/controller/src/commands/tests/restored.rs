@@ -110,7 +110,7 @@ fn a_replica_whose_log_fails_to_open_is_no_eligible_leader_while_another_leads()
     }
 }
 
-/// Returns a cluster in which broker 1 was restored while topic `kept`, on brokers 1 and 2, was deleted, and that topic's id.
+/// Returns a cluster in which broker 1 was undeleted while topic `kept`, on brokers 1 and 2, was deleted, and that topic's id.
 fn restored_while_deleted() -> (World, Uuid) {
     let mut world = World::of("kept", &[1, 2]);
     let topic_id = world.image.topic("kept").unwrap().id;

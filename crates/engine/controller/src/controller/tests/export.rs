@@ -24,7 +24,7 @@ async fn stopped() -> (SimFs, Arc<MetadataImage>) {
     let image = controller.image();
     assert_eq!(image.deleted_topic_count(), 1);
     controller.shutdown().await;
-    // Restorable deleted topics are not exported.
+    // Kept deleted topics are not exported.
     (fs, Arc::new(image.without_deleted_topics()))
 }
 

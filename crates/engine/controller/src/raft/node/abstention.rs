@@ -15,11 +15,11 @@ use std::collections::BTreeMap;
 use std::io;
 use std::time::Duration;
 
-use bytes::Bytes;
 use futures_util::future::join_all;
 use model::BrokerId;
 use openraft::raft::{VoteRequest, VoteResponse};
 use protocol::UnknownTags;
+use protocol::tags;
 
 use super::RaftNode;
 use crate::raft::types::{LogId, Meta, ReplicaKey, Vote};
@@ -28,8 +28,6 @@ const SURVEY_INTERVAL: Duration = Duration::from_millis(200);
 /// The missing voters are logged after a few seconds, and then about once a minute.
 const WARN_AFTER_ROUNDS: u32 = 10;
 const WARN_EVERY_ROUNDS: u32 = 300;
-/// Empty tagged field of `HelloAnswer`: the sender is not a voter.
-const LEARNER_TAG: u32 = 20_101;
 
 /// How far this node can rely on its own log and vote.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -75,7 +73,7 @@ impl RaftNode {
 
     pub(in crate::raft) fn report_if_learner(&self, tags: &mut UnknownTags) {
         if !self.raft.voter_ids().any(|voter| voter == self.key()) {
-            tags.push(LEARNER_TAG, Bytes::new());
+            tags.mark(tags::LEARNER);
         }
     }
 
@@ -150,7 +148,7 @@ impl RaftNode {
             return Err(io::Error::other(format!("its address leads to controller {}", hello.id)));
         }
         let key = ReplicaKey { id, directory_id: hello.directory_id };
-        if hello.unknown_tags.get(LEARNER_TAG).is_some() && !self.raft.voter_ids().any(|voter| voter == key) {
+        if hello.unknown_tags.has(tags::LEARNER) && !self.raft.voter_ids().any(|voter| voter == key) {
             return Ok(None);
         }
         peer.vote_and_log(key).await.map(Some)

@@ -11,12 +11,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::time::Duration;
 
-use bytes::Bytes;
 use futures_util::future::join_all;
 use model::BrokerId;
 use openraft::async_runtime::watch::WatchReceiver as _;
 use parking_lot::Mutex;
 use protocol::UnknownTags;
+use protocol::tags;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::RaftNode;
@@ -24,9 +24,6 @@ use crate::fencing::SilentMajority;
 use crate::raft::network::Peer;
 use crate::raft::types::{ReplicaKey, Vote};
 
-/// Tagged field of `HelloAnswer`: the brokers that the sender has redirected, each as an id and an age in milliseconds (big-endian
-/// `i32` and `u32`).
-const REDIRECTED_TAG: u32 = 20_102;
 const REDIRECTED_EXPIRY: Duration = Duration::from_secs(30);
 const REDIRECTED_MAX: usize = 10_000;
 
@@ -93,11 +90,9 @@ impl RaftNode {
     pub(in crate::raft) fn report_redirected(&self, tags: &mut UnknownTags) {
         let mut redirected = self.redirected.lock();
         redirected.retain(|_, at| at.elapsed() < REDIRECTED_EXPIRY);
-        let entries = redirected.iter().flat_map(|(id, at)| {
-            [id.0.to_be_bytes(), u32::try_from(at.elapsed().as_millis()).unwrap_or(u32::MAX).to_be_bytes()]
-        });
+        let age_ms = |at: &Instant| u32::try_from(at.elapsed().as_millis()).unwrap_or(u32::MAX);
         if !redirected.is_empty() {
-            tags.push(REDIRECTED_TAG, entries.flatten().collect::<Bytes>());
+            tags.set(tags::REDIRECTED, &redirected.iter().map(|(id, at)| (*id, age_ms(at))).collect());
         }
     }
 
@@ -120,10 +115,9 @@ impl RaftNode {
 
     async fn heard_by(&self, voter: ReplicaKey, silent: &SilentMajority) -> Vec<BrokerId> {
         let Ok(answer) = self.network.peer(voter).hello().await else { return Vec::new() };
-        let Some(entries) = answer.unknown_tags.get(REDIRECTED_TAG) else { return Vec::new() };
-        let heard = entries.chunks_exact(8).filter_map(|entry| {
-            let id = BrokerId(i32::from_be_bytes(*entry.first_chunk()?));
-            let age = Duration::from_millis(u32::from_be_bytes(*entry.last_chunk()?).into());
+        let entries = answer.unknown_tags.read(tags::REDIRECTED).unwrap_or_default();
+        let heard = entries.into_iter().filter_map(|(id, age_ms)| {
+            let age = Duration::from_millis(age_ms.into());
             (age < silent.silence && silent.brokers.contains(&id)).then_some(id)
         });
         heard.collect()

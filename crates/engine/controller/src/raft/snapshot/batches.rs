@@ -13,15 +13,17 @@ use std::io;
 use std::iter::Peekable;
 use std::sync::Arc;
 
-use bytes::{Buf as _, BufMut as _, Bytes, BytesMut};
+use bytes::{Bytes, BytesMut};
 use metadata::{MetadataImage, MetadataRecord, MetadataVersion};
 use model::batch::check_crc;
 use model::control::ControlRecordType;
 use model::{BATCH_HEADER_LEN, BatchBuilder, BatchError, BatchHeader, LeaderEpoch, Millis, Offset, Records};
 use openraft::storage::{Snapshot, SnapshotMeta};
 use protocol::Message as _;
+use protocol::UnknownTags;
 use protocol::records::data::snapshot_footer_record::SnapshotFooterRecord;
 use protocol::records::data::snapshot_header_record::SnapshotHeaderRecord;
+use protocol::tags;
 
 use super::{ImageSnapshot, SnapshotId, StateSnapshot};
 use crate::raft::batch::decode_records;
@@ -32,7 +34,6 @@ use crate::voters::Voter;
 
 /// A batch ends with the record that brings it to this size.
 const BATCH_BYTES: usize = 512 << 10;
-const VOTERS_ENTRY_TAG: u32 = 20_001;
 
 /// Produces the batches of a snapshot one by one, so that at most one is in memory.
 pub(crate) struct SnapshotBatches<'a> {
@@ -60,10 +61,7 @@ impl<'a> SnapshotBatches<'a> {
         let mut header =
             SnapshotHeaderRecord { last_contained_log_timestamp: time.0, ..SnapshotHeaderRecord::default() };
         if let Some(entry) = voters.log_id() {
-            let mut raw_position = BytesMut::new();
-            raw_position.put_u64(term(entry));
-            raw_position.put_u64(entry.index());
-            header.unknown_tags.push(VOTERS_ENTRY_TAG, raw_position.freeze());
+            header.unknown_tags.set(tags::VOTERS_ENTRY, &(term(entry), entry.index()));
         }
         let header = vec![
             (ControlRecordType::SnapshotHeader, header.to_bytes(0).map_err(invalid)?),
@@ -212,7 +210,7 @@ impl SnapshotReader {
                 ControlRecordType::SnapshotHeader => {
                     let header = SnapshotHeaderRecord::from_bytes(value, 0).map_err(invalid)?;
                     time = Some(Millis(header.last_contained_log_timestamp));
-                    entry = header.unknown_tags.get(VOTERS_ENTRY_TAG).map(voters_entry).transpose()?;
+                    entry = voters_entry(&header.unknown_tags)?;
                 }
                 ControlRecordType::KRaftVoters => voters = Some(decode_members(value)?),
                 ControlRecordType::SnapshotFooter => self.has_ended = true,
@@ -256,13 +254,14 @@ impl SnapshotReader {
     }
 }
 
-fn voters_entry(raw_position: &Bytes) -> io::Result<LogId> {
-    let mut raw_position = &raw_position[..];
-    if raw_position.len() < 16 {
-        return Err(damaged("truncated log id in the voters record"));
+fn voters_entry(fields: &UnknownTags) -> io::Result<Option<LogId>> {
+    if !fields.has(tags::VOTERS_ENTRY) {
+        return Ok(None);
     }
-    let term = i32::try_from(raw_position.get_u64()).map_err(invalid)?;
-    log_id(LeaderEpoch(term), i64::try_from(raw_position.get_u64()).map_err(invalid)?)
+    let (term, index) =
+        fields.read(tags::VOTERS_ENTRY).ok_or_else(|| damaged("truncated log id in the voters record"))?;
+    log_id(LeaderEpoch(i32::try_from(term).map_err(invalid)?), i64::try_from(index).map_err(invalid)?)
+        .map(Some)
 }
 
 fn invalid(error: impl std::error::Error + Send + Sync + 'static) -> io::Error {

@@ -6,104 +6,31 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use model::{Millis, Uuid};
+use protocol::UnknownTags;
 use protocol::records::group::consumer_group_current_member_assignment as current;
 use protocol::records::group::consumer_group_member_metadata as metadata;
 use protocol::records::group::consumer_group_metadata::ConsumerGroupMetadataValue;
-use protocol::records::group::consumer_group_regular_expression::{
-    ConsumerGroupRegularExpressionKey, ConsumerGroupRegularExpressionValue,
-};
+use protocol::records::group::consumer_group_regular_expression::ConsumerGroupRegularExpressionValue;
 use protocol::records::group::consumer_group_target_assignment_member as target;
 use protocol::records::group::consumer_group_target_assignment_metadata::ConsumerGroupTargetAssignmentMetadataValue as TargetEpochValue;
-use protocol::{Message, Str, UnknownTags};
 
 use super::member::{ClassicMember, Current, MemberInfo, MemberState, Subscription};
 use super::pattern::Matched;
 use crate::group::assignor::Partitions;
-use crate::group::modern::record::{
-    decode_group, decode_member, group_record, member_record, record, shared, text,
-};
-use crate::group::modern::{GroupChange, GroupEpoch, Owned};
-use crate::record_codec::decode_value;
-use crate::shard::CoordinatorRecord;
+use crate::group::modern::record::{record_types, shared, text};
+use crate::group::modern::{GroupEpoch, Owned};
 
-const METADATA: i16 = 3;
-const MEMBER_METADATA: i16 = 5;
-const TARGET_METADATA: i16 = 6;
-const TARGET_MEMBER: i16 = 7;
-const CURRENT_ASSIGNMENT: i16 = 8;
-const REGULAR_EXPRESSION: i16 = 16;
-
-/// The change that one record makes.
-#[derive(Clone, Debug, PartialEq)]
-pub(in crate::group) enum Change {
-    Epoch(Option<GroupEpoch>),
-    Member(Arc<str>, Option<MemberInfo>),
-    TargetEpoch(Option<(i32, Millis)>),
-    Target(Arc<str>, Option<Arc<Partitions>>),
-    Current(Arc<str>, Option<Current>),
-    Pattern(Arc<str>, Option<Arc<Matched>>),
-}
-
-impl GroupChange for Change {
-    fn is_tombstone(&self) -> bool {
-        match self {
-            Self::Epoch(value) => value.is_none(),
-            Self::Member(_, value) => value.is_none(),
-            Self::TargetEpoch(value) => value.is_none(),
-            Self::Target(_, value) => value.is_none(),
-            Self::Current(_, value) => value.is_none(),
-            Self::Pattern(_, value) => value.is_none(),
-        }
+record_types! {
+    keyed by group {
+        3 => Epoch(GroupEpoch): epoch, epoch_value;
+        6 => TargetEpoch((i32, Millis)): target_epoch, target_epoch_value;
     }
-
-    fn is_end(&self) -> bool {
-        matches!(self, Self::Epoch(None))
-    }
-}
-
-impl Change {
-    /// Decodes a record into its group id and change. Returns `None` for other record types and malformed
-    /// records.
-    pub(in crate::group) fn decode(kind: i16, key: Bytes, value: Option<&[u8]>) -> Option<(Str, Self)> {
-        match kind {
-            METADATA => decode_group(key, value, epoch, Self::Epoch),
-            MEMBER_METADATA => decode_member(key, value, info, Self::Member),
-            TARGET_METADATA => decode_group(key, value, target_epoch, Self::TargetEpoch),
-            TARGET_MEMBER => decode_member(key, value, target, Self::Target),
-            CURRENT_ASSIGNMENT => decode_member(key, value, current, Self::Current),
-            REGULAR_EXPRESSION => {
-                let key = ConsumerGroupRegularExpressionKey::from_bytes(key, 0).ok()?;
-                let matched = decode_value(value)?.as_ref().map(matched);
-                Some((key.group_id, Self::Pattern(shared(&key.regular_expression), matched)))
-            }
-            _ => None,
-        }
-    }
-
-    pub(in crate::group) fn encode(&self, group_id: &str) -> CoordinatorRecord {
-        match self {
-            Self::Epoch(epoch) => group_record(METADATA, group_id, epoch.map(epoch_value)),
-            Self::Member(id, info) => {
-                member_record(MEMBER_METADATA, group_id, id, info.as_ref().map(info_value))
-            }
-            Self::TargetEpoch(epoch) => {
-                group_record(TARGET_METADATA, group_id, epoch.map(target_epoch_value))
-            }
-            Self::Target(id, target) => {
-                member_record(TARGET_MEMBER, group_id, id, target.as_deref().map(target_value))
-            }
-            Self::Current(id, current) => {
-                member_record(CURRENT_ASSIGNMENT, group_id, id, current.as_ref().map(current_value))
-            }
-            Self::Pattern(pattern, matched) => {
-                let key = ConsumerGroupRegularExpressionKey {
-                    group_id: Str::from(group_id),
-                    regular_expression: text(pattern),
-                    unknown_tags: UnknownTags::default(),
-                };
-                record(REGULAR_EXPRESSION, &key, matched.as_deref().map(matched_value))
-            }
-        }
+    keyed by member {
+        5 => Member(MemberInfo): info, info_value;
+        7 => Target(Arc<Partitions>): target, target_value;
+        8 => Current(Current): current, current_value;
+        // A regular expression takes the place of the member id.
+        16 => Pattern(Arc<Matched>): matched, matched_value;
     }
 }
 
@@ -111,7 +38,7 @@ fn epoch(value: &ConsumerGroupMetadataValue) -> GroupEpoch {
     GroupEpoch { epoch: value.epoch, metadata_hash: value.metadata_hash }
 }
 
-fn epoch_value(GroupEpoch { epoch, metadata_hash }: GroupEpoch) -> ConsumerGroupMetadataValue {
+fn epoch_value(&GroupEpoch { epoch, metadata_hash }: &GroupEpoch) -> ConsumerGroupMetadataValue {
     ConsumerGroupMetadataValue { epoch, metadata_hash, unknown_tags: UnknownTags::default() }
 }
 
@@ -119,7 +46,7 @@ fn target_epoch(value: &TargetEpochValue) -> (i32, Millis) {
     (value.assignment_epoch, Millis(value.assignment_timestamp))
 }
 
-fn target_epoch_value((assignment_epoch, computed_at): (i32, Millis)) -> TargetEpochValue {
+fn target_epoch_value(&(assignment_epoch, computed_at): &(i32, Millis)) -> TargetEpochValue {
     TargetEpochValue { assignment_epoch, assignment_timestamp: computed_at.0, ..Default::default() }
 }
 

@@ -16,6 +16,54 @@ use crate::shard::CoordinatorRecord;
 const KEY_VERSION: i16 = 0;
 const VALUE_VERSION: i16 = 0;
 
+/// Defines a group type's `Change`, which has one variant for each of its record types, and the conversions to and from records.
+///
+/// A line gives the record type, the variant, and the functions that convert from and to the record's value. The variant `Epoch` must exist.
+macro_rules! record_types {
+    (
+        keyed by group { $($kind:literal => $name:ident($value:ty): $from:expr, $to:expr;)* }
+        keyed by member { $($member_kind:literal => $member_name:ident($member_value:ty): $member_from:expr, $member_to:expr;)* }
+    ) => {
+        /// The change that one record makes. A value of `None` is a tombstone.
+        #[derive(Clone, Debug, PartialEq)]
+        pub(in crate::group) enum Change {
+            $($name(Option<$value>),)*
+            $($member_name(std::sync::Arc<str>, Option<$member_value>),)*
+        }
+
+        impl crate::group::modern::GroupChange for Change {
+            fn is_tombstone(&self) -> bool {
+                matches!(self, $(Self::$name(None))|* $(| Self::$member_name(_, None))*)
+            }
+
+            fn is_end(&self) -> bool {
+                matches!(self, Self::Epoch(None))
+            }
+        }
+
+        impl Change {
+            /// Decodes a record into its group id and change. Returns `None` for other record types and malformed records.
+            pub(in crate::group) fn decode(kind: i16, key: bytes::Bytes, value: Option<&[u8]>) -> Option<(protocol::Str, Self)> {
+                use crate::group::modern::record::{decode_group, decode_member};
+                match kind {
+                    $($kind => decode_group(key, value, $from, Self::$name),)*
+                    $($member_kind => decode_member(key, value, $member_from, Self::$member_name),)*
+                    _ => None,
+                }
+            }
+
+            pub(in crate::group) fn encode(&self, group_id: &str) -> crate::shard::CoordinatorRecord {
+                use crate::group::modern::record::{group_record, member_record};
+                match self {
+                    $(Self::$name(value) => group_record($kind, group_id, value.as_ref().map(|it| $to(it))),)*
+                    $(Self::$member_name(id, value) => member_record($member_kind, group_id, id, value.as_ref().map(|it| $member_to(it))),)*
+                }
+            }
+        }
+    };
+}
+pub(in crate::group) use record_types;
+
 /// Decodes a record whose key is a group id, and returns that id and the change. `convert` translates the
 /// value, and `change` receives the result, or `None` for a tombstone. Returns `None` if the record is malformed.
 pub(in crate::group) fn decode_group<V: Message, T, C>(
@@ -61,11 +109,7 @@ pub(in crate::group) fn member_record(
 }
 
 /// Encodes a record. A `value` of `None` makes a tombstone.
-pub(in crate::group) fn record<K: Message, V: Message>(
-    kind: i16,
-    key: &K,
-    value: Option<V>,
-) -> CoordinatorRecord {
+fn record<K: Message, V: Message>(kind: i16, key: &K, value: Option<V>) -> CoordinatorRecord {
     let value = value.map(|value| encode(VALUE_VERSION, &value, VALUE_VERSION));
     CoordinatorRecord { key: encode(kind, key, KEY_VERSION), value }
 }
@@ -109,6 +153,7 @@ mod tests {
         );
         assert_layout!(member_record(0, "group", "member", None::<GroupKey>);
             consumer_group_current_member_assignment::ConsumerGroupCurrentMemberAssignmentKey,
+            consumer_group_regular_expression::ConsumerGroupRegularExpressionKey,
             consumer_group_target_assignment_member::ConsumerGroupTargetAssignmentMemberKey,
             share_group_current_member_assignment::ShareGroupCurrentMemberAssignmentKey,
             share_group_member_metadata::ShareGroupMemberMetadataKey,

@@ -4,95 +4,34 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use bytes::Bytes;
 use model::{Millis, Uuid};
+use protocol::UnknownTags;
 use protocol::records::group::share_group_current_member_assignment as current;
 use protocol::records::group::share_group_member_metadata as metadata;
 use protocol::records::group::share_group_metadata::ShareGroupMetadataValue;
 use protocol::records::group::share_group_state_partition_metadata as states;
 use protocol::records::group::share_group_target_assignment_member as target;
 use protocol::records::group::share_group_target_assignment_metadata::ShareGroupTargetAssignmentMetadataValue as TargetEpochValue;
-use protocol::{Str, UnknownTags};
 
 use super::member::{Current, MemberInfo};
 use super::states::{States, TopicStates, Topics};
 use crate::group::assignor::Partitions;
-use crate::group::modern::record::{decode_group, decode_member, group_record, member_record, shared, text};
-use crate::group::modern::{GroupChange, GroupEpoch};
-use crate::shard::CoordinatorRecord;
-
-const MEMBER_METADATA: i16 = 10;
-const METADATA: i16 = 11;
-const TARGET_METADATA: i16 = 12;
-const TARGET_MEMBER: i16 = 13;
-const CURRENT_ASSIGNMENT: i16 = 14;
-const STATE_PARTITIONS: i16 = 15;
+use crate::group::modern::GroupEpoch;
+use crate::group::modern::record::{record_types, shared, text};
 
 /// Kafka's `MemberState.STABLE`, the only state of a share group member.
 const STABLE: i8 = 0;
 
-/// The change that one record makes.
-#[derive(Clone, Debug, PartialEq)]
-pub(in crate::group) enum Change {
-    Epoch(Option<GroupEpoch>),
-    Member(Arc<str>, Option<MemberInfo>),
-    TargetEpoch(Option<(i32, Millis)>),
-    Target(Arc<str>, Option<Arc<Partitions>>),
-    Current(Arc<str>, Option<Current>),
-    States(Option<Arc<States>>),
-}
-
-impl GroupChange for Change {
-    fn is_tombstone(&self) -> bool {
-        match self {
-            Self::Epoch(value) => value.is_none(),
-            Self::Member(_, value) => value.is_none(),
-            Self::TargetEpoch(value) => value.is_none(),
-            Self::Target(_, value) => value.is_none(),
-            Self::Current(_, value) => value.is_none(),
-            Self::States(value) => value.is_none(),
-        }
+record_types! {
+    keyed by group {
+        11 => Epoch(GroupEpoch): epoch, epoch_value;
+        12 => TargetEpoch((i32, Millis)): target_epoch, target_epoch_value;
+        15 => States(Arc<States>): states, states_value;
     }
-
-    fn is_end(&self) -> bool {
-        matches!(self, Self::Epoch(None))
-    }
-}
-
-impl Change {
-    /// Decodes a record into its group id and change. Returns `None` for other record types and malformed
-    /// records.
-    pub(in crate::group) fn decode(kind: i16, key: Bytes, value: Option<&[u8]>) -> Option<(Str, Self)> {
-        match kind {
-            METADATA => decode_group(key, value, epoch, Self::Epoch),
-            MEMBER_METADATA => decode_member(key, value, info, Self::Member),
-            TARGET_METADATA => decode_group(key, value, target_epoch, Self::TargetEpoch),
-            TARGET_MEMBER => decode_member(key, value, target, Self::Target),
-            CURRENT_ASSIGNMENT => decode_member(key, value, current, Self::Current),
-            STATE_PARTITIONS => decode_group(key, value, states, Self::States),
-            _ => None,
-        }
-    }
-
-    pub(in crate::group) fn encode(&self, group_id: &str) -> CoordinatorRecord {
-        match self {
-            Self::Epoch(epoch) => group_record(METADATA, group_id, epoch.map(epoch_value)),
-            Self::Member(id, info) => {
-                member_record(MEMBER_METADATA, group_id, id, info.as_ref().map(info_value))
-            }
-            Self::TargetEpoch(epoch) => {
-                group_record(TARGET_METADATA, group_id, epoch.map(target_epoch_value))
-            }
-            Self::Target(id, target) => {
-                member_record(TARGET_MEMBER, group_id, id, target.as_deref().map(target_value))
-            }
-            Self::Current(id, current) => {
-                member_record(CURRENT_ASSIGNMENT, group_id, id, current.as_ref().map(current_value))
-            }
-            Self::States(states) => {
-                group_record(STATE_PARTITIONS, group_id, states.as_deref().map(states_value))
-            }
-        }
+    keyed by member {
+        10 => Member(MemberInfo): info, info_value;
+        13 => Target(Arc<Partitions>): target, target_value;
+        14 => Current(Current): current, current_value;
     }
 }
 
@@ -100,7 +39,7 @@ fn epoch(value: &ShareGroupMetadataValue) -> GroupEpoch {
     GroupEpoch { epoch: value.epoch, metadata_hash: value.metadata_hash }
 }
 
-fn epoch_value(GroupEpoch { epoch, metadata_hash }: GroupEpoch) -> ShareGroupMetadataValue {
+fn epoch_value(&GroupEpoch { epoch, metadata_hash }: &GroupEpoch) -> ShareGroupMetadataValue {
     ShareGroupMetadataValue { epoch, metadata_hash, unknown_tags: UnknownTags::default() }
 }
 
@@ -108,7 +47,7 @@ fn target_epoch(value: &TargetEpochValue) -> (i32, Millis) {
     (value.assignment_epoch, Millis(value.assignment_timestamp))
 }
 
-fn target_epoch_value((assignment_epoch, computed_at): (i32, Millis)) -> TargetEpochValue {
+fn target_epoch_value(&(assignment_epoch, computed_at): &(i32, Millis)) -> TargetEpochValue {
     TargetEpochValue { assignment_epoch, assignment_timestamp: computed_at.0, ..Default::default() }
 }
 

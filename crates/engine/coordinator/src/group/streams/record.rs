@@ -6,34 +6,24 @@ mod values;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use bytes::Bytes;
 use model::Millis;
-use protocol::Str;
-use protocol::records::group::streams_group_topology::StreamsGroupTopologyValue;
 
 use super::member::{Current, MemberInfo};
 use super::task::Tasks;
 use super::topology::Topology;
-use crate::group::modern::GroupChange;
-use crate::group::modern::record::{decode_group, decode_member, group_record, member_record};
-use crate::shard::CoordinatorRecord;
+use crate::group::modern::record::record_types;
 
-const METADATA: i16 = 17;
-const MEMBER_METADATA: i16 = 19;
-const TARGET_METADATA: i16 = 20;
-const TARGET_MEMBER: i16 = 21;
-const CURRENT_ASSIGNMENT: i16 = 22;
-const TOPOLOGY: i16 = 23;
-
-/// The change that one record makes.
-#[derive(Clone, Debug, PartialEq)]
-pub(in crate::group) enum Change {
-    Epoch(Option<GroupEpoch>),
-    Member(Arc<str>, Option<MemberInfo>),
-    TargetEpoch(Option<(i32, Millis)>),
-    Target(Arc<str>, Option<Arc<Tasks>>),
-    Current(Arc<str>, Option<Current>),
-    Topology(Option<Arc<Topology>>),
+record_types! {
+    keyed by group {
+        17 => Epoch(GroupEpoch): values::epoch, values::epoch_value;
+        20 => TargetEpoch((i32, Millis)): values::target_epoch, values::target_epoch_value;
+        23 => Topology(Arc<Topology>): values::topology, values::topology_value;
+    }
+    keyed by member {
+        19 => Member(MemberInfo): values::info, values::info_value;
+        21 => Target(Arc<Tasks>): values::target, values::target_value;
+        22 => Current(Current): values::current, values::current_value;
+    }
 }
 
 /// The group epoch, which increases whenever the assignment has to change.
@@ -68,63 +58,6 @@ impl Default for GroupEpoch {
             validated_topology_epoch: -1,
             assignment_configs: BTreeMap::new(),
             descriptions: DescriptionEpochs { stored: -1, failed: -1 },
-        }
-    }
-}
-
-impl GroupChange for Change {
-    fn is_tombstone(&self) -> bool {
-        match self {
-            Self::Epoch(value) => value.is_none(),
-            Self::Member(_, value) => value.is_none(),
-            Self::TargetEpoch(value) => value.is_none(),
-            Self::Target(_, value) => value.is_none(),
-            Self::Current(_, value) => value.is_none(),
-            Self::Topology(value) => value.is_none(),
-        }
-    }
-
-    fn is_end(&self) -> bool {
-        matches!(self, Self::Epoch(None))
-    }
-}
-
-impl Change {
-    /// Decodes a record into its group id and change. Returns `None` for other record types and malformed
-    /// records.
-    pub(in crate::group) fn decode(kind: i16, key: Bytes, value: Option<&[u8]>) -> Option<(Str, Self)> {
-        match kind {
-            METADATA => decode_group(key, value, values::epoch, Self::Epoch),
-            MEMBER_METADATA => decode_member(key, value, values::info, Self::Member),
-            TARGET_METADATA => decode_group(key, value, values::target_epoch, Self::TargetEpoch),
-            TARGET_MEMBER => decode_member(key, value, values::target, Self::Target),
-            CURRENT_ASSIGNMENT => decode_member(key, value, values::current, Self::Current),
-            TOPOLOGY => {
-                let topology = |value: &StreamsGroupTopologyValue| Arc::new(Topology(value.clone()));
-                decode_group(key, value, topology, Self::Topology)
-            }
-            _ => None,
-        }
-    }
-
-    pub(in crate::group) fn encode(&self, group_id: &str) -> CoordinatorRecord {
-        match self {
-            Self::Epoch(epoch) => group_record(METADATA, group_id, epoch.as_ref().map(values::epoch_value)),
-            Self::Member(id, info) => {
-                member_record(MEMBER_METADATA, group_id, id, info.as_ref().map(values::info_value))
-            }
-            Self::TargetEpoch(epoch) => {
-                group_record(TARGET_METADATA, group_id, epoch.map(values::target_epoch_value))
-            }
-            Self::Target(id, target) => {
-                member_record(TARGET_MEMBER, group_id, id, target.as_deref().map(values::target_value))
-            }
-            Self::Current(id, current) => {
-                member_record(CURRENT_ASSIGNMENT, group_id, id, current.as_ref().map(values::current_value))
-            }
-            Self::Topology(topology) => {
-                group_record(TOPOLOGY, group_id, topology.as_ref().map(|topology| topology.0.clone()))
-            }
         }
     }
 }

@@ -1,11 +1,11 @@
-//! Markers that a deleted topic needs if it is restored.
+//! Markers that a deleted topic needs if it is undeleted.
 //!
 //! A transaction must complete while one of its topics is deleted, or its producer would be blocked. The outcome is then stored as a
 //! prepared transaction of its own, under a reserved transactional id that names the producer and the topic:
 //!
 //! ```text
 //! MarkersDeferred ──▶ one batch: the deferred transaction (Prepare…), and the completion of the original
-//!                       └─ NextMarkers ──▶ the topic is restored and marked, or purged ──▶ MarkersWritten ──▶ tombstone
+//!                       └─ NextMarkers ──▶ the topic is undeleted and marked, or purged ──▶ MarkersWritten ──▶ tombstone
 //! ```
 //!
 //! Until the tombstone, the producer cannot add the topic to a transaction. Otherwise the deferred marker would end the later
@@ -45,7 +45,7 @@ impl TxnShard {
         from_first.take_while(move |(id, _)| *id == producer_id).map(|(_, topic_id)| *topic_id)
     }
 
-    /// Returns whether the partition belongs to a restored topic that awaits a deferred marker of this producer.
+    /// Returns whether the partition belongs to an undeleted topic that awaits a deferred marker of this producer.
     pub(in crate::txn) fn awaits_deferred_marker(
         &self,
         producer_id: ProducerId,

@@ -10,6 +10,7 @@ use protocol::records::metadata::{
     remove_access_control_entry_record::RemoveAccessControlEntryRecord,
     remove_delegation_token_record::RemoveDelegationTokenRecord,
 };
+use protocol::tags;
 
 use super::*;
 use crate::forget_topics;
@@ -41,7 +42,7 @@ fn topic() -> impl Strategy<Value = Vec<MetadataRecord>> {
             {
                 let mut unknown_tags = UnknownTags::default();
                 if epoch % 3 == 0 {
-                    unknown_tags.push(PLACED_BY_OPERATOR_TAG, Bytes::new());
+                    unknown_tags.mark(protocol::tags::PLACED_BY_OPERATOR);
                 }
                 let record = PartitionRecord {
                     partition_id: index,
@@ -101,7 +102,9 @@ fn broker() -> impl Strategy<Value = Vec<MetadataRecord>> {
                 log_dirs,
                 ..Default::default()
             };
-            crate::write_flush_messages(&mut register.unknown_tags, (broker_epoch % 2 == 0).then_some(1));
+            if let Some(flush_messages) = (broker_epoch % 2 == 0).then_some(1) {
+                register.unknown_tags.set(tags::FLUSH_MESSAGES, &flush_messages);
+            }
             let change = BrokerRegistrationChangeRecord {
                 broker_id,
                 broker_epoch,

@@ -63,7 +63,7 @@ async fn a_write_is_not_acknowledged_if_another_broker_may_have_led_in_between()
 }
 
 #[test]
-fn a_former_leader_does_not_vouch_for_the_offsets_that_it_appended() {
+fn a_former_leader_does_not_confirm_the_offsets_that_it_appended() {
     let partition = partition(image(&[1, 2], &[1, 2], 0));
     let (_, end) = append(&partition).unwrap();
     partition.follow(&Arc::new(image(&[1], &[1], 1)));

@@ -64,7 +64,7 @@ pub(super) struct Checkpoints {
     /// Incremented on any change that the logs did not see. This invalidates their cached copies of their
     /// entries.
     version: u64,
-    /// Deleted logs that have been restored since startup.
+    /// Deleted logs that have been undeleted since startup.
     mark_undeleted: BTreeSet<TopicPartition>,
 }
 
@@ -193,7 +193,7 @@ impl LogDir {
         self.was_clean() && (self.flushed_offset(partition).is_some() || has_no_points())
     }
 
-    /// Records that a deleted log has been restored.
+    /// Records that a deleted log has been undeleted.
     pub(in crate::log_manager) fn mark_undeleted(&self, partition: &TopicPartition) {
         self.checkpoints.lock().mark_undeleted.insert(partition.clone());
     }

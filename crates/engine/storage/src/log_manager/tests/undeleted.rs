@@ -9,7 +9,7 @@ use crate::log::tests::batches::BatchOf;
 use crate::log_manager::{LogManager, LogManagerError};
 use crate::sim_fs::SimFs;
 
-/// Searches for the logs of restored topics and returns the IDs of their directories.
+/// Searches for the logs of undeleted topics and returns the IDs of their directories.
 fn retention_scan(logs: &LogManager) -> Vec<Uuid> {
     let known = |_: &TopicPartition| Some((id(7), LogConfig::default()));
     logs.retry_unreadable(&known, Millis(NOW.0 + 1));
@@ -44,7 +44,7 @@ fn restored_log_keeps_its_records_and_start_offset() {
                 drop(logs);
                 logs = open(&fs.crash_of_process(), &["/a", "/b"]);
             }
-            logs.schedule_restore(std::slice::from_ref(&tp), id(7));
+            logs.schedule_undelete(std::slice::from_ref(&tp), id(7));
             logs.make_room();
             assert_eq!(logs.remove_deleted(), 0, "its files are needed");
             let early = logs.get_or_create(&tp, id(7), LogConfig::default(), NOW);
@@ -63,12 +63,12 @@ fn log_in_an_offline_directory_is_restored_once_that_is_back() {
     let (fs, tp) = (SimFs::new(), partition("orders", 0));
     let logs = deleted(&fs, &tp);
     logs.dirs()[0].take_offline(&std::io::Error::other("gone"));
-    logs.schedule_restore(std::slice::from_ref(&tp), id(7));
+    logs.schedule_undelete(std::slice::from_ref(&tp), id(7));
     assert_eq!(retention_scan(&logs), [], "the log is not reported as lost");
     drop(logs);
 
     let logs = open(&fs.crash_of_process(), &["/a", "/b"]);
-    logs.schedule_restore(std::slice::from_ref(&tp), id(7));
+    logs.schedule_undelete(std::slice::from_ref(&tp), id(7));
     retention_scan(&logs);
     assert_eq!(create(&logs, &tp, 7).lock().unwrap().log_end_offset(), Offset(3));
 }
@@ -77,7 +77,7 @@ fn log_in_an_offline_directory_is_restored_once_that_is_back() {
 fn topic_that_is_deleted_again_during_its_restore_keeps_its_files() {
     let (fs, tp) = (SimFs::new(), partition("orders", 0));
     let logs = deleted(&fs, &tp);
-    logs.schedule_restore(std::slice::from_ref(&tp), id(7));
+    logs.schedule_undelete(std::slice::from_ref(&tp), id(7));
     // The second deletion begins while the search runs, and reaches the log once that is open.
     let known = |_: &TopicPartition| {
         logs.keep_deleted(id(7));
@@ -89,7 +89,7 @@ fn topic_that_is_deleted_again_during_its_restore_keeps_its_files() {
     // A search that has lost the race creates an empty log.
     create(&logs, &tp, 7);
 
-    logs.schedule_restore(std::slice::from_ref(&tp), id(7));
+    logs.schedule_undelete(std::slice::from_ref(&tp), id(7));
     retention_scan(&logs);
     assert_eq!(create(&logs, &tp, 7).lock().unwrap().log_end_offset(), Offset(3));
 }
@@ -98,13 +98,13 @@ fn topic_that_is_deleted_again_during_its_restore_keeps_its_files() {
 fn log_is_restored_while_another_thread_syncs_its_deletion() {
     let (fs, tp) = (SimFs::new(), partition("orders", 0));
     let logs = deleted(&fs, &tp);
-    logs.schedule_restore(std::slice::from_ref(&tp), id(7));
+    logs.schedule_undelete(std::slice::from_ref(&tp), id(7));
     retention_scan(&logs);
     logs.keep_deleted(id(7));
     assert!(logs.delete_later(&tp));
     // The first thread has renamed the log, and has yet to sync and list it.
     logs.rename_deleted(&tp, None);
-    logs.schedule_restore(std::slice::from_ref(&tp), id(7));
+    logs.schedule_undelete(std::slice::from_ref(&tp), id(7));
     assert_eq!(retention_scan(&logs), [logs.dirs()[0].id()]);
 }
 
@@ -112,7 +112,7 @@ fn log_is_restored_while_another_thread_syncs_its_deletion() {
 fn log_that_was_being_opened_does_not_cancel_the_search() {
     let (fs, tp) = (SimFs::new(), partition("orders", 0));
     let logs = deleted(&fs, &tp);
-    logs.schedule_restore(std::slice::from_ref(&tp), id(7));
+    logs.schedule_undelete(std::slice::from_ref(&tp), id(7));
     logs.note_opening(&tp, id(7), Ok(()), NOW).unwrap();
     retention_scan(&logs);
     assert_eq!(create(&logs, &tp, 7).lock().unwrap().log_end_offset(), Offset(3));
@@ -158,7 +158,7 @@ fn older_copy_is_not_restored_after_a_power_cut() {
     crate::fs::Fs::sync_dir(&fs, std::path::Path::new("/a")).unwrap();
     for seed in 0..20 {
         let logs = open(&fs.crash(seed), &["/a"]);
-        logs.schedule_restore(std::slice::from_ref(&tp), id(7));
+        logs.schedule_undelete(std::slice::from_ref(&tp), id(7));
         retention_scan(&logs);
         assert_eq!(create(&logs, &tp, 7).lock().unwrap().log_end_offset(), Offset(3), "seed {seed}");
     }
@@ -171,7 +171,7 @@ fn log_without_files_is_offline_until_allowed_to_restart_empty() {
     logs.release_deleted(id(7));
     assert_eq!(logs.remove_deleted(), 1);
     assert!(names_like(&fs, "/a", "orders").is_empty());
-    logs.schedule_restore(std::slice::from_ref(&tp), id(7));
+    logs.schedule_undelete(std::slice::from_ref(&tp), id(7));
     assert_eq!(retention_scan(&logs), [Uuid::LOST_DIR]);
     assert_eq!(retention_scan(&logs), []);
     assert!(logs.get_or_create(&tp, id(7), LogConfig::default(), NOW).is_err());
@@ -191,18 +191,18 @@ fn never_written_partition_is_restored_empty() {
     logs.finish_deletions();
     let restarted = open(&fs.crash_of_process(), &["/a", "/b"]);
     for logs in [logs, restarted] {
-        logs.schedule_restore(&[tp.clone(), idle.clone(), only_read.clone()], id(7));
+        logs.schedule_undelete(&[tp.clone(), idle.clone(), only_read.clone()], id(7));
         assert!(!retention_scan(&logs).contains(&Uuid::LOST_DIR));
         for (tp, end) in [(&tp, 3), (&idle, 0), (&only_read, 0)] {
             assert_eq!(create(&logs, tp, 7).lock().unwrap().log_end_offset(), Offset(end));
         }
-        // The note from the first deletion must not be trusted after the second.
+        // The marker file from the first deletion must not be trusted after the second.
         let batch = BatchOf::default().valid();
         let log = create(&logs, &idle, 7);
         log.lock().unwrap().append_as_leader(&batch, LeaderEpoch(0), NOW).unwrap();
         assert!(logs.delete_later(&idle));
         logs.remove_deleted();
-        logs.schedule_restore(std::slice::from_ref(&idle), id(7));
+        logs.schedule_undelete(std::slice::from_ref(&idle), id(7));
         assert_eq!(retention_scan(&logs), [Uuid::LOST_DIR]);
     }
 }
@@ -227,13 +227,13 @@ fn restored_end(logs: &LogManager, tp: &TopicPartition, topic_id: u128) -> Offse
 fn another_topic_of_the_name_is_restored_during_a_search() {
     let (fs, tp) = (SimFs::new(), partition("orders", 0));
     let (logs, tps) = (deleted_twice(&fs, &tp), std::slice::from_ref(&tp));
-    logs.schedule_restore(tps, id(8));
+    logs.schedule_undelete(tps, id(8));
     let live = AtomicU8::new(8);
     let known = |_: &TopicPartition| {
         let before = live.swap(7, Ordering::Relaxed);
         if before == 8 {
             logs.keep_deleted(id(8));
-            logs.schedule_restore(tps, id(7));
+            logs.schedule_undelete(tps, id(7));
         }
         Some((id(before.into()), LogConfig::default()))
     };
@@ -242,7 +242,7 @@ fn another_topic_of_the_name_is_restored_during_a_search() {
 
     logs.keep_deleted(id(7));
     assert!(logs.delete_later(&tp));
-    logs.schedule_restore(tps, id(8));
+    logs.schedule_undelete(tps, id(8));
     assert_eq!(restored_end(&logs, &tp, 8), Offset(1));
 }
 
@@ -254,7 +254,7 @@ fn a_restore_finds_its_files_behind_those_of_a_topic_whose_deletion_was_missed()
     create(&logs, &tp, 8).lock().unwrap().append_as_leader(&batch, LeaderEpoch(0), NOW).unwrap();
     drop(logs);
     let logs = open(&fs.crash_of_process(), &["/a", "/b"]);
-    logs.schedule_restore(std::slice::from_ref(&tp), id(7));
+    logs.schedule_undelete(std::slice::from_ref(&tp), id(7));
     assert_eq!(restored_end(&logs, &tp, 7), Offset(3));
 }
 
@@ -262,7 +262,7 @@ fn a_restore_finds_its_files_behind_those_of_a_topic_whose_deletion_was_missed()
 fn a_new_topic_is_not_searched_for_in_place_of_a_deleted_one() {
     let (fs, tp) = (SimFs::new(), partition("orders", 0));
     let logs = deleted(&fs, &tp);
-    logs.schedule_restore(std::slice::from_ref(&tp), id(7));
+    logs.schedule_undelete(std::slice::from_ref(&tp), id(7));
     logs.keep_deleted(id(7));
     assert_eq!(restored_end(&logs, &tp, 8), Offset(0));
     assert!(logs.take_placements().iter().all(|placed| placed.dir != Uuid::LOST_DIR));
@@ -272,7 +272,7 @@ fn a_new_topic_is_not_searched_for_in_place_of_a_deleted_one() {
 fn a_restored_log_is_opened_again_after_a_transient_error() {
     let (fs, tp) = (SimFs::new(), partition("orders", 0));
     let logs = deleted(&fs, &tp);
-    logs.schedule_restore(std::slice::from_ref(&tp), id(7));
+    logs.schedule_undelete(std::slice::from_ref(&tp), id(7));
     // The disk counts as hung from the end of the search on.
     let device = logs.dirs()[0].device();
     let known = |_: &TopicPartition| {
@@ -291,11 +291,11 @@ fn a_restored_log_is_opened_again_after_a_transient_error() {
 fn the_log_of_a_restorable_topic_does_not_become_a_stray() {
     let (fs, tp) = (SimFs::new(), partition("orders", 0));
     let logs = deleted(&fs, &tp);
-    logs.schedule_restore(std::slice::from_ref(&tp), id(7));
+    logs.schedule_undelete(std::slice::from_ref(&tp), id(7));
     retention_scan(&logs);
     logs.keep_deleted(id(7));
     logs.quarantine_stray(&tp).unwrap();
-    logs.schedule_restore(std::slice::from_ref(&tp), id(7));
+    logs.schedule_undelete(std::slice::from_ref(&tp), id(7));
     assert_eq!(restored_end(&logs, &tp, 7), Offset(3));
 }
 
@@ -304,11 +304,11 @@ fn a_record_that_awaits_its_flush_is_synced_with_its_deleted_log() {
     let (fs, tp) = (SimFs::new(), partition("orders", 0));
     drop(deleted(&fs, &tp));
     let logs = open(&fs.only_synced(), &["/a", "/b"]);
-    logs.schedule_restore(std::slice::from_ref(&tp), id(7));
+    logs.schedule_undelete(std::slice::from_ref(&tp), id(7));
     assert_eq!(restored_end(&logs, &tp, 7), Offset(3));
 }
 
-/// Deletes and restores two topics of one name in turn, while one disk operation fails.
+/// Deletes and undeletes two topics of one name in turn, while one disk operation fails.
 #[test]
 fn a_failed_operation_costs_neither_topic_its_records() {
     let tp = partition("orders", 0);
@@ -318,7 +318,7 @@ fn a_failed_operation_costs_neither_topic_its_records() {
         fs.fail_operation(after, Errno::IO);
         for (topic, other, offsets) in [(7, 8, 1..3), (8, 7, 0..1), (7, 8, 1..3)] {
             let restore = |logs: &LogManager| {
-                logs.schedule_restore(std::slice::from_ref(&tp), id(topic));
+                logs.schedule_undelete(std::slice::from_ref(&tp), id(topic));
                 (0..2).for_each(|_| logs.retry_unreadable(&|_| Some((id(topic), LogConfig::default())), NOW));
             };
             logs.keep_deleted(id(other));
@@ -359,7 +359,7 @@ fn an_older_copy_is_not_restored_for_its_higher_high_watermark() {
         }
         logs.keep_deleted(id(7));
         assert!(logs.delete_later(&tp));
-        logs.schedule_restore(std::slice::from_ref(&tp), id(7));
+        logs.schedule_undelete(std::slice::from_ref(&tp), id(7));
         assert_eq!(restored_end(&logs, &tp, 7), Offset(5));
     }
 }
@@ -385,7 +385,7 @@ fn deleted_log_does_not_get_the_journaled_records_of_another_topic_with_its_name
         logs.finish_deletions();
     }
     let restore = |logs: &LogManager| {
-        logs.schedule_restore(std::slice::from_ref(&tp), id(7));
+        logs.schedule_undelete(std::slice::from_ref(&tp), id(7));
         retention_scan(logs);
         create(logs, &tp, 7).lock().unwrap().log_end_offset()
     };
@@ -427,7 +427,7 @@ fn a_deleted_log_keeps_its_journaled_records_if_their_replay_fails() {
 
         let logs = start(&fs.crash_of_process());
         logs.delete_later(&tp);
-        logs.schedule_restore(std::slice::from_ref(&tp), id(7));
+        logs.schedule_undelete(std::slice::from_ref(&tp), id(7));
         assert_eq!(restored_end(&logs, &tp, 7), Offset(3), "{errno}");
     }
 }

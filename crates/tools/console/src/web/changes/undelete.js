@@ -1,4 +1,4 @@
-// The deleted topics that can still be restored.
+// The deleted topics that can still be undeleted.
 
 import { review } from '/assets/changes/dialog.js';
 import { address, el, text } from '/assets/dom.js';

@@ -9,12 +9,14 @@ use protocol::records::group::streams_group_member_metadata as metadata;
 use protocol::records::group::streams_group_metadata::{LastAssignmentConfig, StreamsGroupMetadataValue};
 use protocol::records::group::streams_group_target_assignment_member as target;
 use protocol::records::group::streams_group_target_assignment_metadata::StreamsGroupTargetAssignmentMetadataValue as TargetEpochValue;
+use protocol::records::group::streams_group_topology::StreamsGroupTopologyValue;
 use protocol::{Str, UnknownTags};
 
 use super::{DescriptionEpochs, GroupEpoch};
 use crate::group::modern::record::{shared, text};
 use crate::group::streams::member::{Current, Endpoint, MemberInfo, MemberState};
 use crate::group::streams::task::{AssignedTasks, Task, TaskSet, Tasks, lists, tasks};
+use crate::group::streams::topology::Topology;
 
 pub(super) fn epoch(value: &StreamsGroupMetadataValue) -> GroupEpoch {
     let configs = value.last_assignment_configs.iter().flatten();
@@ -51,7 +53,7 @@ pub(super) fn target_epoch(value: &TargetEpochValue) -> (i32, Millis) {
     (value.assignment_epoch, Millis(value.assignment_timestamp))
 }
 
-pub(super) fn target_epoch_value((assignment_epoch, computed_at): (i32, Millis)) -> TargetEpochValue {
+pub(super) fn target_epoch_value(&(assignment_epoch, computed_at): &(i32, Millis)) -> TargetEpochValue {
     TargetEpochValue { assignment_epoch, assignment_timestamp: computed_at.0, ..Default::default() }
 }
 
@@ -185,4 +187,12 @@ pub(super) fn current_value(current: &Current) -> current::StreamsGroupCurrentMe
         warmup_tasks_pending_revocation: copies(&current.revoking.warmup),
         unknown_tags: UnknownTags::default(),
     }
+}
+
+pub(super) fn topology(value: &StreamsGroupTopologyValue) -> Arc<Topology> {
+    Arc::new(Topology(value.clone()))
+}
+
+pub(super) fn topology_value(topology: &Topology) -> StreamsGroupTopologyValue {
+    topology.0.clone()
 }

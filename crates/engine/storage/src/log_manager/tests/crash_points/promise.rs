@@ -65,7 +65,7 @@ impl Promise {
 
     pub(super) fn reopen(&self, logs: &LogManager, config: &LogConfig) -> Result<Arc<ManagedLog>, String> {
         if self.is_restorable && !logs.has_log(&subject()) {
-            logs.schedule_restore(&[subject()], id(7));
+            logs.schedule_undelete(&[subject()], id(7));
             logs.retry_unreadable(&|_| Some((id(7), config.clone())), Millis(NOW.0 + 1));
             logs.allow_empty_restart(&subject());
         }

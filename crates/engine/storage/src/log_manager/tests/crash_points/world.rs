@@ -54,7 +54,7 @@ pub(super) enum Step {
     },
     Move,
     DeleteAndUndelete,
-    /// Cuts the power, and deletes and restores the topic before its log is opened.
+    /// Cuts the power, and deletes and undeletes the topic before its log is opened.
     DeleteAfterPowerCut,
     /// The replica moves away and returns.
     Recreate,

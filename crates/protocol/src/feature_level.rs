@@ -1,0 +1,148 @@
+//! Ottla's feature level: one number that says which of Ottla's own features a node has.
+//!
+//! A broker registers its level with the controller, and every node reports it in ApiVersions. A feature that an older node would ignore
+//! to someone's harm is refused until all nodes have its level, and a broker below that level cannot register while it is in use. A client
+//! checks the level before it sends a private API, because other servers close the connection when they receive one.
+
+use std::fmt;
+
+use crate::messages::api_versions::{ApiVersionsRequest, ApiVersionsResponse};
+use crate::tags::{self, Tag};
+
+/// A feature level. Each includes the lower ones. Apache Kafka has level 0.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub struct FeatureLevel(pub i16);
+
+/// The fields with which release 0.1 announces its levels.
+const ANNOUNCED_BY_TAG: [(Tag<()>, FeatureLevel); 4] = [
+    (tags::DIAGNOSTICS_SUPPORT, FeatureLevel::DIAGNOSTICS),
+    (tags::BALANCING_SUPPORT, FeatureLevel::BALANCING),
+    (tags::MIRRORING_SUPPORT, FeatureLevel::MIRRORING),
+    (tags::TABLES_SUPPORT, FeatureLevel::TABLES),
+];
+
+impl FeatureLevel {
+    pub const SCHEMA_REGISTRY: Self = Self(1);
+    pub const DIAGNOSTICS: Self = Self(2);
+    pub const BALANCING: Self = Self(3);
+    pub const MIRRORING: Self = Self(4);
+    pub const TABLES: Self = Self(5);
+    pub const JSON_TABLES: Self = Self(6);
+    /// The level of this release.
+    pub const NEWEST: Self = Self::JSON_TABLES;
+
+    /// Returns the level that introduced a private API, or `None` for any other key.
+    #[must_use]
+    pub fn of_api(api_key: i16) -> Option<Self> {
+        match api_key {
+            crate::schema_registry::SCHEMA_REGISTRY_API_KEY => Some(Self::SCHEMA_REGISTRY),
+            crate::diagnostics::DIAGNOSTICS_API_KEY => Some(Self::DIAGNOSTICS),
+            crate::balancing::BALANCING_API_KEY => Some(Self::BALANCING),
+            crate::mirroring::MIRRORING_API_KEY => Some(Self::MIRRORING),
+            crate::tables::TABLES_API_KEY => Some(Self::TABLES),
+            _ => None,
+        }
+    }
+
+    /// Makes a request of version 3 or later ask for the node's level, and for its [`Support`](crate::schema_registry::Support) of the registry.
+    pub fn ask(request: &mut ApiVersionsRequest) {
+        request.unknown_tags.mark(tags::FEATURE_LEVEL);
+        request.unknown_tags.mark(tags::REGISTRY_SUPPORT);
+        ANNOUNCED_BY_TAG.iter().for_each(|(tag, _)| request.unknown_tags.mark(*tag));
+    }
+
+    /// Adds this release's level to a response, in each form that the request asks for.
+    pub fn announce(request: &ApiVersionsRequest, response: &mut ApiVersionsResponse) {
+        if request.unknown_tags.has(tags::FEATURE_LEVEL) {
+            response.unknown_tags.set(tags::FEATURE_LEVEL, &Self::NEWEST.0);
+        }
+        ANNOUNCED_BY_TAG.iter().for_each(|(tag, _)| repeat(*tag, request, response));
+    }
+
+    /// Reads the response to a request that went through [`Self::ask`].
+    #[must_use]
+    pub fn of(response: &ApiVersionsResponse) -> Self {
+        let fields = &response.unknown_tags;
+        let by_tag = || ANNOUNCED_BY_TAG.iter().rfind(|(tag, _)| fields.has(*tag)).map(|(_, level)| *level);
+        let registry = || fields.has(tags::REGISTRY_SUPPORT).then_some(Self::SCHEMA_REGISTRY);
+        fields.read(tags::FEATURE_LEVEL).map(Self).or_else(by_tag).or_else(registry).unwrap_or_default()
+    }
+}
+
+/// Names the feature that the level introduced, for a message such as "runs a release without tables".
+impl fmt::Display for FeatureLevel {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match *self {
+            Self::SCHEMA_REGISTRY => "the schema registry",
+            Self::DIAGNOSTICS => "diagnostics",
+            Self::BALANCING => "maintenance, decommission and self-balancing",
+            Self::MIRRORING => "mirrors",
+            Self::TABLES => "tables",
+            Self::JSON_TABLES => "the table format json",
+            Self(other) => return write!(f, "feature level {other}"),
+        })
+    }
+}
+
+/// Adds an empty field to a response if the request has it.
+pub(crate) fn repeat(tag: Tag<()>, request: &ApiVersionsRequest, response: &mut ApiVersionsResponse) {
+    if request.unknown_tags.has(tag) {
+        response.unknown_tags.mark(tag);
+    }
+}
+
+/// Defines the functions with which programs for release 0.1 check for one private API.
+macro_rules! deprecated_handshake {
+    ($tag:ident) => {
+        #[deprecated(since = "0.2.0", note = "use `FeatureLevel::ask`")]
+        pub fn ask_for_support(request: &mut crate::messages::api_versions::ApiVersionsRequest) {
+            request.unknown_tags.mark(crate::tags::$tag);
+        }
+
+        #[deprecated(since = "0.2.0", note = "use `FeatureLevel::announce`")]
+        pub fn announce_support(
+            request: &crate::messages::api_versions::ApiVersionsRequest,
+            response: &mut crate::messages::api_versions::ApiVersionsResponse,
+        ) {
+            crate::feature_level::repeat(crate::tags::$tag, request, response);
+        }
+
+        #[deprecated(since = "0.2.0", note = "use `FeatureLevel::of`")]
+        pub fn is_supported(response: &crate::messages::api_versions::ApiVersionsResponse) -> bool {
+            response.unknown_tags.has(crate::tags::$tag)
+        }
+    };
+}
+pub(crate) use deprecated_handshake;
+
+#[cfg(test)]
+#[expect(deprecated, reason = "stands in for release 0.1")]
+mod tests {
+    use super::*;
+    use crate::{balancing, diagnostics, tables};
+
+    #[test]
+    fn the_level_is_announced_only_to_a_client_that_asks() {
+        let (mut request, mut response) = (ApiVersionsRequest::default(), ApiVersionsResponse::default());
+        FeatureLevel::announce(&request, &mut response);
+        assert!(response.unknown_tags.is_empty());
+        assert_eq!(FeatureLevel::of(&response), FeatureLevel(0));
+        FeatureLevel::ask(&mut request);
+        FeatureLevel::announce(&request, &mut response);
+        assert_eq!(FeatureLevel::of(&response), FeatureLevel::NEWEST);
+    }
+
+    #[test]
+    fn release_0_1_is_understood_as_a_server_and_as_a_client() {
+        let (mut request, mut response) = (ApiVersionsRequest::default(), ApiVersionsResponse::default());
+        FeatureLevel::ask(&mut request);
+        diagnostics::announce_support(&request, &mut response);
+        balancing::announce_support(&request, &mut response);
+        assert_eq!(FeatureLevel::of(&response), FeatureLevel::BALANCING);
+
+        let (mut request, mut response) = (ApiVersionsRequest::default(), ApiVersionsResponse::default());
+        tables::ask_for_support(&mut request);
+        FeatureLevel::announce(&request, &mut response);
+        assert!(tables::is_supported(&response) && response.unknown_tags.len() == 1);
+    }
+}

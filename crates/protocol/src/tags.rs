@@ -1,0 +1,273 @@
+//! Ottla's tagged fields in Kafka's messages and records, each with its number and type. `docs/formats.md` describes what they do.
+//!
+//! ```text
+//! request.unknown_tags.set(tags::THROTTLE, &1000);
+//! let throttle: Option<i64> = request.unknown_tags.read(tags::THROTTLE);
+//! ```
+//!
+//! Apache Kafka and older releases ignore a field that they do not know. A change that must not be ignored needs a
+//! [`FeatureLevel`](crate::FeatureLevel).
+//!
+//! The fields are kept in `unknown_tags`, so that the structs of the messages have exactly Kafka's fields.
+
+mod value;
+
+use std::marker::PhantomData;
+
+use bytes::Bytes;
+use model::{BrokerId, Millis, Offset, Uuid};
+pub use value::TagValue;
+
+use crate::damaged_records::DamagedRanges;
+use crate::deleted_topics::DeletedTopics;
+use crate::unclean_election::{ElectionPreviews, LogEnds};
+use crate::wire::UnknownTags;
+
+/// A tagged field whose value has type `T`.
+#[derive(Debug)]
+pub struct Tag<T> {
+    pub number: u32,
+    value: PhantomData<fn() -> T>,
+}
+
+impl<T> Clone for Tag<T> {
+    fn clone(&self) -> Self {
+        *self
+    }
+}
+
+impl<T> Copy for Tag<T> {}
+
+impl UnknownTags {
+    /// Returns the fields of a struct that has only this one.
+    pub fn of<T: TagValue>(tag: Tag<T>, value: &T) -> Self {
+        let mut tags = Self::default();
+        tags.set(tag, value);
+        tags
+    }
+
+    /// Returns whether the field is present, whatever it contains.
+    pub fn has<T>(&self, tag: Tag<T>) -> bool {
+        self.get(tag.number).is_some()
+    }
+
+    /// Returns the field's value, or `None` if it is absent or malformed.
+    pub fn read<T: TagValue>(&self, tag: Tag<T>) -> Option<T> {
+        T::take(&mut &self.get(tag.number)?[..])
+    }
+
+    /// Adds the field.
+    pub fn set<T: TagValue>(&mut self, tag: Tag<T>, value: &T) {
+        let mut bytes = Vec::new();
+        value.put(&mut bytes);
+        self.push(tag.number, bytes.into());
+    }
+
+    /// Adds the field without a value. That sets a flag, or asks for the field in the response.
+    pub fn mark<T>(&mut self, tag: Tag<T>) {
+        self.push(tag.number, Bytes::new());
+    }
+}
+
+/// Declares the fields, grouped by the struct that has them. Two fields of a group with the same number do not compile.
+macro_rules! tags {
+    ($($owner:literal { $($(#[$doc:meta])* $name:ident = $number:literal: $type:ty;)* })*) => {$(
+        $(
+            #[doc = concat!("In ", $owner, ".")]
+            $(#[$doc])*
+            pub const $name: Tag<$type> = Tag { number: $number, value: PhantomData };
+        )*
+        #[deny(unreachable_patterns)]
+        const _: bool = matches!(0, -1 $(| $number)*);
+    )*};
+}
+
+tags! {
+    "a partition of Produce" {
+        /// The batches are copies. The request has the source log's start offset, and the response the target log's end offset.
+        COPIES = 20_000: Offset;
+    }
+    "Fetch" {
+        /// A broker wants committed records of one partition from a replica in any role.
+        COPY = 20_002: ();
+        /// Empty in a fetch and its response if both sides use reports. Otherwise the request is a report of the follower's durable ends.
+        DURABLE_ENDS = 20_003: Vec<((Uuid, i32), Offset)>;
+    }
+    "a partition of a follower's Fetch" {
+        /// The end of the follower's fsynced log.
+        DURABLE_END = 20_001: Offset;
+    }
+    "ApiVersions" {
+        /// A console's ticket in the request, and empty in the response if it was accepted.
+        TICKET = 20_000: Bytes;
+        /// A ticket in the request, and the browser's address as text in the response.
+        REDEEM_TICKET = 20_001: Bytes;
+        /// Whether a broker serves its schema registry to clients, or only to other brokers.
+        REGISTRY_SUPPORT = 20_002: bool;
+        /// Release 0.1 announces each private API with a field of its own, instead of [`FEATURE_LEVEL`].
+        DIAGNOSTICS_SUPPORT = 20_003: ();
+        BALANCING_SUPPORT = 20_004: ();
+        MIRRORING_SUPPORT = 20_005: ();
+        TABLES_SUPPORT = 20_006: ();
+        /// Also in Metadata. A node that is cut off from the active controller repeats it in the response.
+        CUT_OFF = 20_010: ();
+        /// The node's [`FeatureLevel`](crate::FeatureLevel).
+        FEATURE_LEVEL = 20_011: i16;
+    }
+    "CreateTopics" {
+        /// The topics that can be undeleted. The request names no topics.
+        DELETED_TOPICS = 20_000: DeletedTopics;
+    }
+    "a topic of CreateTopics" {
+        /// The id of the topic to undelete.
+        UNDELETE = 20_001: Uuid;
+    }
+    "InitProducerId" {
+        /// The start time of the only transaction that the request may abort.
+        TRANSACTION_START = 20_000: Millis;
+    }
+    "a topic of AddPartitionsToTxn or WriteTxnMarkers" {
+        /// The topic's id in the sender's metadata. A name can pass to another topic, and two brokers learn that at different times.
+        TOPIC_ID = 20_000: Uuid;
+    }
+    "DescribeAcls" {
+        /// The settings `allow.everyone.if.no.acl.found` and `super.users`.
+        AUTHORIZER_SETTINGS = 20_000: (bool, Bytes);
+    }
+    "AlterReplicaLogDirs" {
+        /// The ranges to skip in the request, and their new states in the response.
+        SKIP_DAMAGED = 20_000: DamagedRanges;
+    }
+    "DescribeLogDirs" {
+        /// The broker's report about its own health, as JSON.
+        NODE_REPORT = 20_000: Bytes;
+        /// The damaged ranges of the topic that the request names in [`DAMAGED_TOPIC`].
+        DAMAGED_RANGES = 20_001: DamagedRanges;
+    }
+    "a DescribeLogDirs request" {
+        DAMAGED_TOPIC = 20_001: Bytes;
+    }
+    "ElectLeaders" {
+        /// The partitions in the request, and the outcomes of their unclean elections in the response.
+        ELECTION_PREVIEWS = 20_000: ElectionPreviews;
+    }
+    "AlterPartitionReassignments" {
+        /// The rate limit of the moves, in bytes per second.
+        THROTTLE = 20_000: i64;
+    }
+    "a partition of AlterPartition" {
+        /// The leader offers to hand over. A controller that does not know the field shrinks the ISR.
+        HAND_OVER = 20_000: ();
+        /// The replica that should lead. The request leaves the ISR unchanged, so a controller that does not know the field changes nothing.
+        SUCCESSOR = 20_001: BrokerId;
+    }
+    "an Envelope response" {
+        /// The metadata offset that the controller had applied.
+        METADATA_OFFSET = 20_000: Offset;
+    }
+    "BrokerRegistration, BrokerHeartbeat and the records of a registration" {
+        /// The log directories that take no records, because their disk is full or read-only.
+        FULL_LOG_DIRS = 20_002: Vec<Uuid>;
+        /// The controller wants a report of the broker's disk usage.
+        DISK_USAGE_WANTED = 20_003: ();
+        /// The broker's static `log.flush.interval.messages`, which shows whether a crash can have lost acknowledged records.
+        FLUSH_MESSAGES = 20_004: i64;
+        /// The response lists the logs whose ends the controller needs, and a later request reports them. Every request of a broker that can
+        /// report has the field.
+        LOG_ENDS = 20_020: LogEnds;
+    }
+    "an entry of [`LOG_ENDS`]" {
+        LOG_START = 0: Offset;
+    }
+    "Balancing" {
+        /// A broker's capacity in bytes, and the size of each of its replicas.
+        DISK_USAGE = 20_000: (u64, Vec<((Uuid, i32), u64)>);
+    }
+    "a request or response between controllers" {
+        /// The number of quorum recoveries that the sender's metadata log has been through.
+        GENERATION = 20_100: i32;
+        /// The sender of a request has lost contact with the quorum, so its heartbeats do not show a working leader.
+        ISOLATED = 20_101: ();
+        /// The lease of a request's sender as the leader has expired.
+        LEASE_EXPIRED = 20_102: ();
+    }
+    "a response between controllers" {
+        /// The sender cannot connect to its leader.
+        LEADER_UNREACHABLE = 20_101: ();
+    }
+    "a controller's HelloAnswer" {
+        /// The ids in the sender's `controller.quorum.voters`.
+        CONFIGURED_VOTERS = 20_100: Vec<BrokerId>;
+        /// The sender is not a voter.
+        LEARNER = 20_101: ();
+        /// The brokers that the sender has redirected to the active controller, each with the milliseconds since then.
+        REDIRECTED = 20_102: Vec<(BrokerId, u32)>;
+    }
+    "VotersRecord" {
+        /// The members of each Raft configuration.
+        MEMBERSHIP = 20_000: Bytes;
+        /// The learners, as another VotersRecord.
+        LEARNERS = 20_001: Bytes;
+    }
+    "SnapshotHeaderRecord" {
+        /// The term and index of the log entry that set the snapshot's voters.
+        VOTERS_ENTRY = 20_001: (u64, u64);
+    }
+    "PartitionRecord and PartitionChangeRecord" {
+        /// An operator has chosen the replicas.
+        PLACED_BY_OPERATOR = 20_001: ();
+        /// The reason and the throttle of the running reassignment.
+        MOVE_TERMS = 20_002: (u8, i64);
+    }
+    "RemoveTopicRecord" {
+        /// The time until which the topic can be undeleted. Without it, the deletion is final.
+        KEPT_UNTIL = 20_000: Millis;
+    }
+    "NoOpRecord" {
+        /// Deleted topics whose deletion becomes final.
+        PURGED_TOPICS = 20_000: Vec<Uuid>;
+        /// A broker that was restored from a backup, and so may lack records of the deleted topics.
+        OUTDATED_BROKER = 20_001: BrokerId;
+        /// A broker that has crashed, and the deleted topics whose records it may not have synced.
+        CRASHED_BROKER = 20_002: (BrokerId, Vec<Uuid>);
+    }
+    "OffsetCommitValue" {
+        /// The generation of the mirror topic to which a client has committed the offset. The mirror does not replace such an offset.
+        LOCAL_GENERATION = 20_000: i64;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::Message as _;
+    use crate::records::metadata::no_op_record::NoOpRecord;
+
+    #[test]
+    fn fields_are_encoded_in_ascending_order_as_release_0_1_wrote_them() {
+        let mut record = NoOpRecord::default();
+        record.unknown_tags.set(CRASHED_BROKER, &(BrokerId(3), vec![Uuid([7; 16])]));
+        record.unknown_tags.mark(PURGED_TOPICS);
+        record.unknown_tags.set(OUTDATED_BROKER, &BrokerId(2));
+        let bytes = record.to_bytes(0).unwrap();
+        let expected = [
+            &[3, 0xa0, 0x9c, 1, 0, 0xa1, 0x9c, 1, 4, 0, 0, 0, 2, 0xa2, 0x9c, 1, 20, 0, 0, 0, 3][..],
+            &[7; 16],
+        ];
+        assert_eq!(bytes, expected.concat());
+        let tags = NoOpRecord::from_bytes(bytes, 0).unwrap().unknown_tags;
+        assert_eq!(tags.read(CRASHED_BROKER), Some((BrokerId(3), vec![Uuid([7; 16])])));
+        assert_eq!(tags.read(PURGED_TOPICS), Some(Vec::new()));
+    }
+
+    #[test]
+    fn a_short_value_is_malformed_and_a_long_one_is_not() {
+        let with = |bytes: &'static [u8]| {
+            let mut tags = UnknownTags::default();
+            tags.push(SUCCESSOR.number, Bytes::from_static(bytes));
+            (tags.has(SUCCESSOR), tags.read(SUCCESSOR))
+        };
+        assert_eq!(with(&[0, 0, 1]), (true, None));
+        assert_eq!(with(&[0, 0, 0, 1, 9]), (true, Some(BrokerId(1))));
+    }
+}
