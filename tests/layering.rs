@@ -51,17 +51,23 @@ const MAY_USE: &[(&str, &[&str])] = &[
     ("health", &["findings", "model", "protocol", "client"]),
     ("record-codec", &["model", "protocol", "client", "schema-formats"]),
     ("query", &["model", "client", "schema-formats"]),
+    ("command-support", &["model", "config", "platform", "client", "query"]),
+    (
+        "record-commands",
+        &["config", "model", "client", "command-support", "query", "record-codec", "schema-formats"],
+    ),
     (
         "commands",
         &[
             "model",
             "balancer",
-            "metadata",
-            "platform",
             "protocol",
+            "metadata",
             "security",
             "config",
             "client",
+            "command-support",
+            "record-commands",
             "health",
             "query",
             "record-codec",
@@ -238,7 +244,17 @@ fn layers_do_not_reach_upwards_even_indirectly() {
 /// An edit in the log engine or a coordinator must not rebuild the client tools, nor their tests.
 #[test]
 fn client_tools_do_not_depend_on_the_engine_even_indirectly() {
-    const TOOLS: &[&str] = &["config", "transport", "client", "health", "commands", "kafka-tools", "console"];
+    const TOOLS: &[&str] = &[
+        "config",
+        "transport",
+        "client",
+        "health",
+        "command-support",
+        "record-commands",
+        "commands",
+        "kafka-tools",
+        "console",
+    ];
     const ENGINE: &[&str] =
         &["storage", "coordinator", "remote-store", "network", "replication", "controller"];
     let crates = crates();

@@ -1,6 +1,5 @@
 //! Transactions that end while their topic is deleted, and the topic is restored afterwards.
 
-use bytes::Bytes;
 use model::{Compression, Uuid};
 use protocol::tags;
 use testkit::requests;

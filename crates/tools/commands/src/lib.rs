@@ -10,55 +10,43 @@
 
 mod acl;
 mod balance;
-mod bench;
 mod broker;
 mod client_metrics;
-mod client_settings;
 mod cluster;
-mod common;
 mod config;
-mod connection;
-mod consume;
 mod controllers;
 mod debug;
-mod decoding;
 mod doctor;
 mod feature;
 mod group;
 mod import;
-mod interrupt;
-mod load;
 mod mirror;
 mod modes;
 mod partition;
-mod produce;
 mod profile;
 mod quota;
-mod registry;
 mod report;
 mod resource_keys;
 mod restored;
-mod saved_profiles;
 mod schema;
 mod share;
 mod spellings;
-mod sql;
 mod streams;
 mod table;
 mod throttle;
 mod token;
 mod topic;
 mod txn;
-mod ui;
-mod unavailable;
-mod unknown_topics;
 mod user;
-mod words;
 
 use std::ffi::OsString;
 use std::process::ExitCode;
 
 use clap::{Args, Command, FromArgMatches, Subcommand};
+use command_support::{
+    client_settings, common, connection, interrupt, registry, saved_profiles, ui, unavailable, words,
+};
+use record_commands::{bench, consume, decoding, load, produce, sql};
 
 pub use common::{Common, Session};
 pub use connection::Connection;

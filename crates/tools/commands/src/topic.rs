@@ -14,6 +14,7 @@ use std::process::ExitCode;
 use clap::{Args, Subcommand};
 use client::admin::topics;
 use client::{Topic, Topics};
+pub(crate) use command_support::partitions::{partitions, select_partitions};
 use model::clamp;
 use serde_json::json;
 
@@ -130,29 +131,6 @@ pub(crate) async fn find(session: &Session, names: &[String]) -> Result<(Vec<Top
         }
     }
     Ok((found, missing))
-}
-
-/// Returns the requested partitions of a topic, or all of them.
-pub(crate) async fn partitions(
-    session: &Session,
-    topic: &str,
-    requested: Option<&[i32]>,
-) -> Result<Vec<(String, i32)>, Failure> {
-    let indexes = select_partitions(&*session.cluster.topic(topic).await?, requested)?;
-    Ok(indexes.into_iter().map(|index| (topic.to_owned(), index)).collect())
-}
-
-/// Returns the requested partition numbers if the topic has them, or all of them.
-pub(crate) fn select_partitions(topic: &Topic, requested: Option<&[i32]>) -> Result<Vec<i32>, Failure> {
-    let count = clamp::count_i32(topic.partitions.len());
-    if let Some(missing) = requested.into_iter().flatten().find(|index| **index >= count) {
-        return Err(Failure::usage(format!(
-            "topic {} has no partition {missing}: it has {count}",
-            topic.name
-        )));
-    }
-    let all = || topic.partitions.iter().map(|partition| partition.index).collect();
-    Ok(requested.map_or_else(all, <[i32]>::to_vec))
 }
 
 /// Like [`partitions`] for many topics, whose metadata is fetched together.

@@ -1,0 +1,217 @@
+//! `ottla consume`
+
+mod format;
+mod partitions;
+mod printer;
+mod queue;
+mod source;
+pub(crate) mod stdout;
+mod tail;
+mod topics;
+
+use std::process::ExitCode;
+use std::sync::Arc;
+use std::time::Duration;
+
+use clap::Args;
+use client::admin::offsets::OffsetSpec;
+
+use super::common::{Common, Session};
+use super::decoding::{SchemaArgs, Schemas};
+use super::ui::{Failure, Outcome, Output};
+use super::words::Position;
+use format::Format;
+use printer::Printer;
+use query::Filter;
+use queue::QueueArgs;
+use source::Source;
+use stdout::{Stdout, Stop};
+use topics::Selection;
+
+/// How long records that are being written may take after a signal. They count as unread if that is not enough.
+const WRITE_GRACE: Duration = Duration::from_secs(2);
+
+const HELP: &str = "Examples:
+  ottla consume orders                                     read to the end, then stop
+  ottla consume orders --follow                            read new records as they arrive
+  ottla consume orders --tail 20 -o wide                   the last 20, with offset, time, key and headers
+  ottla consume orders --tail 5 --filter 'key == \"a\"'      the last 5 that match
+  ottla consume orders --from '5m ago' -n 100 -o json      one JSON object per line
+  ottla consume orders --filter 'value.amount > 100 and not (key contains \"test\")'
+  ottla consume orders -f '%p %o %k %v\\n'
+  ottla consume 'orders-*' --follow                        all matching topics, including new ones
+  ottla consume jobs --share-group workers -n 1            take one record from a queue
+  ottla consume __consumer_offsets --filter 'key.group == \"billing\"'
+  ottla consume orders --registry http://localhost:8081    decode with a registry other than the built-in one
+
+Expressions: ==, !=, <, <=, >, >=, contains, matches (a regular expression), and, or, not, parentheses.
+  value and key are parsed as JSON if possible: value.items[0].id; header.NAME, topic, partition, offset,
+  timestamp (which may be compared with a time: timestamp > \"5m ago\").
+  As in SQL, no comparison matches a missing field, except == null.
+  raw.value and raw.key are always text: raw.value contains \"refund\" searches a whole JSON value.
+
+Formats: %t topic, %p partition, %o offset, %k key, %v or %s value, %h headers, %d time, %T timestamp,
+  %K and %S lengths of key and value, %% a percent sign, \\n, \\t; %v{hex} and %v{base64} for binary data.";
+
+#[derive(Args, Debug)]
+#[command(about = "Read records", after_help = HELP)]
+pub struct ConsumeArgs {
+    /// Topics, some of their partitions, or patterns: 'orders-*', or a regular expression that starts with ^
+    #[arg(required = true, value_name = "TOPIC[:PARTITIONS]")]
+    topics: Vec<String>,
+    /// Treat the topics as regular expressions, which may match any part of a name
+    #[arg(short, long)]
+    regex: bool,
+    /// Where to start: start, end, -100, an offset, or a time [default: start; end with --follow]
+    #[arg(long, value_name = "POSITION", value_parser = Position::parse, allow_hyphen_values = true)]
+    from: Option<Position>,
+    /// Where to stop
+    #[arg(long, value_name = "POSITION", value_parser = Position::parse, allow_hyphen_values = true, conflicts_with_all = ["follow", "group"])]
+    to: Option<Position>,
+    /// Read only this many of the most recent records that match, by timestamp
+    #[arg(long, value_name = "COUNT", conflicts_with_all = ["from", "to", "group"])]
+    tail: Option<usize>,
+    /// Keep waiting for new records
+    #[arg(short = 'F', long)]
+    follow: bool,
+    /// Stop after this many records
+    #[arg(short = 'n', long, value_name = "COUNT")]
+    count: Option<u64>,
+    /// Consume as a member of this group, and commit offsets
+    #[arg(short, long, value_name = "GROUP")]
+    group: Option<String>,
+    /// Only records that match this expression
+    #[arg(long, value_name = "EXPRESSION", value_parser = Filter::parse)]
+    filter: Option<Filter>,
+    /// The format string for each record
+    #[arg(short, long, value_name = "FORMAT", value_parser = Format::parse)]
+    format: Option<Format>,
+    /// Skip records of aborted and open transactions
+    #[arg(long)]
+    committed: bool,
+    #[command(flatten)]
+    queue: QueueArgs,
+    #[command(flatten)]
+    schemas: SchemaArgs,
+    #[command(flatten)]
+    common: Common,
+}
+
+impl ConsumeArgs {
+    fn is_member(&self) -> bool {
+        self.group.is_some() || self.queue.share_group.is_some()
+    }
+
+    fn selection(&self) -> Result<Selection, Failure> {
+        let selection = Selection::parse(&self.topics, self.regex).map_err(Failure::usage)?;
+        if self.is_member() && selection.has_partitions() {
+            let option = if self.group.is_some() { "--group" } else { "--share-group" };
+            return Err(Failure::usage(format!(
+                "partitions cannot be selected with {option}: the group assigns them"
+            )));
+        }
+        Ok(selection)
+    }
+
+    /// Returns where a group starts in partitions without a committed offset.
+    fn group_start(&self) -> Result<OffsetSpec, Failure> {
+        match self.from {
+            None | Some(Position::Start | Position::Committed) => Ok(OffsetSpec::Earliest),
+            Some(Position::End) => Ok(OffsetSpec::Latest),
+            Some(Position::Time(ms)) => Ok(OffsetSpec::At(ms)),
+            Some(Position::Last(_) | Position::Offset(_)) => {
+                let message = "with --group, --from must be start, end or a time, and applies only where no offset is committed; \
+                     use ottla group seek to reset offsets";
+                Err(Failure::usage(message.to_owned()))
+            }
+        }
+    }
+
+    /// Refuses the combinations of options that the parser cannot.
+    fn check(&self) -> Result<(), Failure> {
+        if self.group.is_some() {
+            self.group_start()?;
+        } else if self.from == Some(Position::Committed) {
+            return Err(Failure::usage("--from committed needs --group".to_owned()));
+        }
+        self.queue.check(self.filter.is_some(), self.follow, self.common.dry_run)
+    }
+
+    fn format(&self) -> Result<Format, Failure> {
+        match (&self.format, self.common.output) {
+            (Some(format), _) => Ok(format.clone()),
+            (None, Output::Json) => Ok(Format::json()),
+            (None, Output::Wide) => Ok(Format::wide()),
+            (None, Output::Table) => Ok(Format::values()),
+            (None, Output::Yaml | Output::Csv | Output::Name) => Err(Failure::usage(
+                "records can be printed as table, wide or json, or with --format".to_owned(),
+            )),
+        }
+    }
+}
+
+pub fn run(args: &ConsumeArgs) -> ExitCode {
+    args.common.clone().run("consume", async |session| consume(session, args).await)
+}
+
+/// Prints records as they arrive. With `-o json`, each is one object per line, without the usual envelope.
+async fn consume(session: &Session, args: &ConsumeArgs) -> Result<Outcome, Failure> {
+    args.check()?;
+    let selection = Arc::new(args.selection()?);
+    let mut printer = Printer {
+        format: args.format()?,
+        schemas: Schemas::new(session, &args.schemas)?,
+        filter: args.filter.as_ref(),
+        stdout: Stdout::new()?,
+        left: args.count.unwrap_or(u64::MAX),
+    };
+    let mut stop = Stop::new();
+    let mut source = tokio::select! {
+        biased;
+        source = Box::pin(Source::open(&session.cluster, args, selection, &mut printer)) => source?,
+        () = stop.requested() => return Ok(Outcome::written()),
+    };
+    let printed = Box::pin(print_records(&mut source, &mut printer, &mut stop)).await;
+    args.filter.iter().for_each(|filter| printer.schemas.warn_of(filter));
+    let failures = tokio::select! {
+        biased;
+        failures = Box::pin(source.close()) => failures,
+        () = stop.forced() => vec![interrupted()],
+    };
+    Ok(printed.err().into_iter().chain(failures).fold(Outcome::written(), Outcome::failed))
+}
+
+async fn print_records(
+    source: &mut Source,
+    printer: &mut Printer<'_>,
+    stop: &mut Stop,
+) -> Result<(), Failure> {
+    while printer.left > 0 {
+        let records = tokio::select! {
+            biased;
+            () = stop.requested() => None,
+            records = source.next(printer.left) => records?,
+        };
+        let Some(records) = records else { break };
+        if records.is_empty() {
+            continue;
+        }
+        let is_written = tokio::select! {
+            is_written = source.print(printer, records) => is_written?,
+            () = stop.requested_since(WRITE_GRACE) => false,
+        };
+        if !is_written {
+            break;
+        }
+        tokio::select! {
+            biased;
+            () = source.confirm() => {}
+            () = stop.forced() => return Err(interrupted()),
+        }
+    }
+    Ok(())
+}
+
+fn interrupted() -> Failure {
+    Failure::new("INTERRUPTED", "interrupted twice: the group may deliver printed records again".to_owned())
+}

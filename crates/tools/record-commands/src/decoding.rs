@@ -1,0 +1,216 @@
+//! Decodes the keys and values that have a schema or belong to an internal topic, and reports those that cannot be decoded.
+
+use std::collections::HashSet;
+
+use clap::Args;
+use client::schema_registry::RegistryError;
+use client::{Record, SchemaId, SchemaRegistry};
+use query::{Decoded, Filter};
+use record_codec::{Decoder, Encoded, InternalTopic, Mode, Part, Reason, Undecoded};
+
+use crate::common::Session;
+use crate::registry::{RegistryArgs, URL};
+use crate::ui::{Failure, escape, print_stderr};
+
+/// Amount of decoded text after which records are returned to the caller.
+const TEXT_BYTES: usize = 16 << 20;
+
+#[derive(Args, Debug, Default)]
+pub struct SchemaArgs {
+    /// Do not decode records that have a schema, or those of internal topics
+    #[arg(long, conflicts_with_all = ["decode", "registry"])]
+    raw: bool,
+    /// Replace keys and values with their decoded JSON in every output format, as with a registry URL
+    #[arg(long)]
+    decode: bool,
+    #[command(flatten)]
+    registry: RegistryArgs,
+}
+
+/// A record to filter and print.
+#[derive(Debug)]
+pub struct Row {
+    /// The record with its key and value decoded.
+    pub record: Record,
+    /// The record as it is stored, if it was decoded without an option. Output that promises exact bytes uses it.
+    pub stored: Option<Box<Record>>,
+    /// Whether the record is of an internal topic, and its key and value are JSON.
+    pub is_internal: bool,
+    /// The key and the value with their schemas, if they were decoded. Indexed by [`Part`].
+    pub encoded: [Option<Encoded>; 2],
+}
+
+impl From<Record> for Row {
+    fn from(record: Record) -> Self {
+        Self { record, stored: None, is_internal: false, encoded: [None, None] }
+    }
+}
+
+impl<'a> From<&'a Row> for Decoded<'a> {
+    fn from(row: &'a Row) -> Self {
+        let [key, value] = row.encoded.each_ref().map(|encoded| encoded.as_ref()?.typed());
+        Self { record: &row.record, key, value }
+    }
+}
+
+#[derive(Debug)]
+pub struct Schemas {
+    decoder: Option<Decoder>,
+    mode: Mode,
+    /// The error in the registry's settings, kept until a record needs them.
+    invalid_settings: Option<String>,
+    /// The kinds of problems that are reported only once, and have been.
+    reported: HashSet<&'static str>,
+    is_quiet: bool,
+    is_raw: bool,
+    /// Whether `--decode` was given. A registry URL says nothing about internal topics.
+    replaces_internal: bool,
+}
+
+impl Schemas {
+    pub fn new(session: &Session, args: &SchemaArgs) -> Result<Self, Failure> {
+        let properties = args.registry.properties(session)?;
+        let url = properties.get(URL);
+        let mode = if args.decode || url.is_some() { Mode::Expect } else { Mode::Detect };
+        let is_off =
+            args.raw || (!args.decode && url.is_some_and(|url| url.trim_matches([' ', ',']).is_empty()));
+        let (registry, invalid_settings) = match SchemaRegistry::new(&properties, &session.cluster) {
+            _ if is_off => (None, None),
+            Ok(registry) => (Some(registry), None),
+            // Not fatal: a settings file may be meant for other programs.
+            Err(error) => (None, Some(error.to_string())),
+        };
+        let decoder = registry.map(|registry| Decoder::new(registry, mode));
+        Ok(Self {
+            decoder,
+            mode,
+            invalid_settings,
+            reported: HashSet::new(),
+            is_quiet: session.common.quiet,
+            is_raw: args.raw,
+            replaces_internal: args.decode,
+        })
+    }
+
+    /// Takes records until they amount to `TEXT_BYTES` of decoded text. What cannot be decoded is left unchanged.
+    pub async fn decode(&mut self, records: &mut impl Iterator<Item = Record>) -> Vec<Row> {
+        let (mut rows, mut text_bytes) = (Vec::new(), 0);
+        for record in records {
+            let mut row = Row::from(record);
+            if let Some(topic) = InternalTopic::from_name(&row.record.topic).filter(|_| !self.is_raw) {
+                text_bytes += self.decode_internal(&mut row, topic).unwrap_or(0);
+            } else {
+                for part in Part::ALL {
+                    text_bytes += self.decode_part(&mut row, part).await.unwrap_or(0);
+                }
+            }
+            rows.push(row);
+            if text_bytes >= TEXT_BYTES {
+                break;
+            }
+        }
+        rows
+    }
+
+    /// Returns the size of the decoded text.
+    fn decode_internal(&mut self, row: &mut Row, topic: InternalTopic) -> Option<usize> {
+        let stored = &row.record;
+        let decoded = match topic.decode_record(stored) {
+            Ok(decoded) => decoded,
+            Err(reason) => {
+                if self.reported.insert("internal") {
+                    let at = format!("{}-{}@{}", stored.topic, stored.partition, stored.offset);
+                    self.warn(&format!("{at} is printed undecoded, as is any record like it: {reason}"));
+                }
+                return None;
+            }
+        };
+        let stored = std::mem::replace(&mut row.record, decoded);
+        (row.stored, row.is_internal) = ((!self.replaces_internal).then(|| Box::new(stored)), true);
+        Some(row.record.size_bytes())
+    }
+
+    /// Returns the size of the decoded text.
+    async fn decode_part(&mut self, row: &mut Row, part: Part) -> Option<usize> {
+        let record = &mut row.record;
+        if self.invalid_settings.is_some() && seems_encoded(record, part) {
+            let reason = self.invalid_settings.take()?;
+            self.warn(&format!("records are printed undecoded: {reason}"));
+        }
+        let found = self.decoder.as_mut()?.find(record, part).await;
+        let encoded = found.map_err(|undecoded| self.report(&undecoded, part)).ok()??;
+        let at = |record: &Record| format!("{}-{}@{}", record.topic, record.partition, record.offset);
+        let json = match encoded.decode(usize::MAX) {
+            Ok(json) => json,
+            Err(reason) => {
+                if self.mode == Mode::Expect || self.reported.insert("mismatch") {
+                    self.warn(&format!("{} does not match its schema {}: {reason}", at(record), encoded.id));
+                }
+                return None;
+            }
+        };
+        if json.has_unknown_fields && self.reported.insert("unknown fields") {
+            let (at, id) = (at(record), encoded.id);
+            self.warn(&format!(
+                "{at} has fields that schema {id} does not define: they are left out of any decoded record"
+            ));
+        }
+        row.encoded[part as usize] = Some(encoded);
+        if self.mode == Mode::Detect && row.stored.is_none() {
+            row.stored = Some(Box::new(record.clone()));
+        }
+        // The schema id header does not apply to the decoded text.
+        record.headers.retain(|(name, _)| **name != *part.header().as_bytes());
+        let size = json.text.len();
+        *(if part == Part::Key { &mut record.key } else { &mut record.value }) = Some(json.text);
+        Some(size)
+    }
+
+    fn report(&mut self, undecoded: &Undecoded, part: Part) {
+        let Undecoded { id, reason, .. } = undecoded;
+        let is_detecting = self.mode == Mode::Detect;
+        let is_elsewhere = match reason {
+            Reason::Unavailable(error) => matches!(error, RegistryError::Absent(_)),
+            Reason::Unknown(error) => is_detecting && error.status() == Some(404),
+            _ => false,
+        };
+        // Much binary data starts with the byte 1, and serializers put a GUID in a header.
+        let is_likely = undecoded.is_in_header || matches!(id, SchemaId::Number(_));
+        let warning = match reason {
+            _ if is_detecting && !is_likely => return,
+            _ if is_elsewhere && self.reported.insert("elsewhere") => {
+                format!("records carry schema id {id}: pass -X {URL}=http://HOST:PORT to decode them")
+            }
+            Reason::NotLookedUp if !is_detecting && self.reported.insert(part.name()) => {
+                format!("{reason} for {}s", part.name())
+            }
+            Reason::Ambiguous if self.reported.insert("ambiguous") => {
+                format!("a {} with schema {id} is printed undecoded without --decode: {reason}", part.name())
+            }
+            Reason::Ambiguous => return,
+            _ if is_elsewhere || !undecoded.is_new => return,
+            Reason::Unavailable(_) => {
+                format!("records whose schemas are not yet known are printed undecoded: {reason}")
+            }
+            _ => format!("records with schema {id} are printed undecoded: {reason}"),
+        };
+        self.warn(&warning);
+    }
+
+    /// Prints what a filter could not read or compare.
+    pub fn warn_of(&self, filter: &Filter) {
+        filter.warnings().iter().for_each(|warning| self.warn(&format!("warning: {warning}")));
+    }
+
+    fn warn(&self, what: &str) {
+        if !self.is_quiet {
+            print_stderr(&escape(what));
+        }
+    }
+}
+
+fn seems_encoded(record: &Record, part: Part) -> bool {
+    let prefix = part.of(record).and_then(|data| SchemaId::before(data));
+    prefix.is_some_and(|(id, _)| id != SchemaId::Number(0))
+        || record.headers.iter().any(|(name, _)| **name == *part.header().as_bytes())
+}
