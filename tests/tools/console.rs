@@ -31,8 +31,9 @@ use http::Console;
 const ON: &str = "ottla.console.listener=127.0.0.1:0";
 /// User-supplied text that would run as a script if a page treated it as HTML.
 const SCRIPT: &str = "<script>document.title='run'</script>";
-const PAGES: [&str; 14] = [
+const PAGES: [&str; 15] = [
     "/",
+    "/teams",
     "/topics",
     "/groups",
     "/share-groups",

@@ -1,12 +1,13 @@
 //! `ottla acl check`: shows the rule that allows or denies an operation for a principal.
 //!
-//! The broker supplies its ACLs and `super.users`. The decision is made locally, with the broker's own
+//! The broker supplies its ACLs, roles and `super.users`. The decision is made locally, with the broker's own
 //! authorization code.
 
 use std::process::ExitCode;
 
 use clap::{Args, Command, Subcommand};
 use client::ClientError;
+use client::admin::governance;
 use commands::{Column, Common, Failure, Outcome, Session, col, escape};
 use config::listeners::host_and_port;
 use model::Uuid;
@@ -52,6 +53,9 @@ struct CheckArgs {
     /// The principal, such as User:alice
     #[arg(long, value_name = "TYPE:NAME", value_parser = principal)]
     principal: Principal,
+    /// A group that the principal's token lists; repeatable
+    #[arg(long, value_name = "GROUP")]
+    member_of: Vec<String>,
     /// The operation, such as Read or DescribeConfigs
     #[arg(long, value_parser = operation)]
     operation: Operation,
@@ -115,8 +119,17 @@ async fn check(session: &Session, args: &CheckArgs) -> Result<Outcome, Failure> 
     let mut acls = AclIndex::default();
     let all = response.resources.iter().flat_map(acls_of);
     (1u128..).zip(all).for_each(|(id, acl)| acls.insert(Uuid::from_u128(id), acl));
+    for (role, members) in governance::all(&session.cluster).await?.roles {
+        let role = Principal::new(Principal::ROLE, &role);
+        members
+            .iter()
+            .filter_map(|member| member.parse().ok())
+            .for_each(|member| acls.roles.set(&role, &member, true));
+    }
+    let groups: Vec<&str> =
+        args.member_of.iter().map(|group| group.strip_prefix("Group:").unwrap_or(group)).collect();
     let question = AccessRequest {
-        principal: &args.principal,
+        principal: &args.principal.clone().with_groups(&groups),
         host: &args.host,
         operation: args.operation,
         resource_type: args.resource.0,

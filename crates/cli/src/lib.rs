@@ -116,6 +116,15 @@ enum Verb {
     /// Manage SCRAM users
     #[command(alias = "users", disable_help_flag = true)]
     User(Rest),
+    /// Manage roles, which give their users and groups common ACLs
+    #[command(alias = "roles", disable_help_flag = true)]
+    Role(Rest),
+    /// Manage tenants: a prefix, its owners and the rules for its topics
+    #[command(alias = "tenants", disable_help_flag = true)]
+    Tenant(Rest),
+    /// Show your principal, groups, roles and tenants
+    #[command(disable_help_flag = true)]
+    Whoami(Rest),
     /// Manage delegation tokens, which let others authenticate as you
     #[command(alias = "tokens", disable_help_flag = true)]
     Token(Rest),
@@ -321,6 +330,9 @@ fn run(commit: &str) -> ExitCode {
         Some(Verb::Doctor(_)) => command("doctor"),
         Some(Verb::Debug(_)) => command("debug"),
         Some(Verb::User(_)) => command("user"),
+        Some(Verb::Role(_)) => command("role"),
+        Some(Verb::Tenant(_)) => command("tenant"),
+        Some(Verb::Whoami(_)) => command("whoami"),
         Some(Verb::Token(_)) => command("token"),
         Some(Verb::Quota(_)) => command("quota"),
         Some(Verb::Txn(_)) => command("txn"),

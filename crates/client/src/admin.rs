@@ -11,6 +11,7 @@ pub mod deleted_topics;
 pub mod election_previews;
 pub(crate) mod fan_out;
 pub mod features;
+pub mod governance;
 pub mod groups;
 pub mod log_dirs;
 pub mod mirrors;

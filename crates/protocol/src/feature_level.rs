@@ -28,8 +28,9 @@ impl FeatureLevel {
     pub const MIRRORING: Self = Self(4);
     pub const TABLES: Self = Self(5);
     pub const JSON_TABLES: Self = Self(6);
+    pub const GOVERNANCE: Self = Self(7);
     /// The level of this release.
-    pub const NEWEST: Self = Self::JSON_TABLES;
+    pub const NEWEST: Self = Self::GOVERNANCE;
 
     /// Returns the level that introduced a private API, or `None` for any other key.
     #[must_use]
@@ -40,6 +41,7 @@ impl FeatureLevel {
             crate::balancing::BALANCING_API_KEY => Some(Self::BALANCING),
             crate::mirroring::MIRRORING_API_KEY => Some(Self::MIRRORING),
             crate::tables::TABLES_API_KEY => Some(Self::TABLES),
+            crate::governance::GOVERNANCE_API_KEY => Some(Self::GOVERNANCE),
             _ => None,
         }
     }
@@ -79,6 +81,7 @@ impl fmt::Display for FeatureLevel {
             Self::MIRRORING => "mirrors",
             Self::TABLES => "tables",
             Self::JSON_TABLES => "the table format json",
+            Self::GOVERNANCE => "groups, roles and tenants",
             Self(other) => return write!(f, "feature level {other}"),
         })
     }

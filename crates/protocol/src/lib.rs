@@ -13,6 +13,7 @@ pub mod deleted_topics;
 pub mod diagnostics;
 pub mod every;
 mod feature_level;
+pub mod governance;
 pub mod header;
 mod json_api;
 pub mod messages;

@@ -161,6 +161,10 @@ tags! {
         /// The replica that should lead. The request leaves the ISR unchanged, so a controller that does not know the field changes nothing.
         SUCCESSOR = 20_001: BrokerId;
     }
+    "the principal of an Envelope, and the user of a forwarded registry call" {
+        /// The names of the principal's groups, as a JSON array.
+        GROUPS = 20_000: Bytes;
+    }
     "an Envelope response" {
         /// The metadata offset that the controller had applied.
         METADATA_OFFSET = 20_000: Offset;

@@ -34,12 +34,14 @@ impl Credentials for Store {
         id: &str,
         mechanism: ScramMechanism,
     ) -> (Credential, Result<TokenOwner, Refusal>) {
-        let owner = (id == DELEGATION_TOKEN_ID).then(|| TokenOwner { user: USER.to_owned(), ends_s: NOW_S });
+        let owner = (id == DELEGATION_TOKEN_ID).then(|| TokenOwner { user: USER.to_owned(), ends_s: NOW_S, groups: Vec::new() });
         (credential(mechanism), owner.ok_or(Refusal::UnknownDelegationToken))
     }
 
     fn token(&self, token: &str) -> Result<TokenOwner, TokenFault> {
         let rules = TokenRules {
+            groups_claim: Some("groups".to_owned()),
+            name_prefix: String::new(),
             audiences: vec![AUDIENCE.to_owned()],
             issuer: Some(ISSUER.to_owned()),
             user_claim: "sub".to_owned(),

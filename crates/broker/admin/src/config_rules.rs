@@ -18,6 +18,12 @@ pub struct KeyRules {
     pub config: Arc<Config>,
 }
 
+impl KeyRules {
+    pub(crate) fn of(node: &node::Node) -> Self {
+        Self { config: Arc::clone(&node.config) }
+    }
+}
+
 impl ConfigRules for KeyRules {
     fn validate(&self, resource: &ConfigResource, name: &str, value: Option<&str>) -> Result<(), ApiError> {
         config::validate(resource, name, value)
@@ -54,6 +60,23 @@ impl ConfigRules for KeyRules {
             }
             _ => Ok(()),
         }
+    }
+
+    fn topic_value(&self, image: &MetadataImage, overrides: &ConfigImage, name: &str) -> Option<String> {
+        keys::topic_key(name)?;
+        let dynamic = image.dynamic_broker_configs(BrokerId(self.config.node_id()));
+        let config = TopicConfig::new(&self.config, &dynamic, overrides);
+        Some(match (config.value(name), name.strip_prefix("local.")) {
+            // For local retention, -2 stands for the total retention.
+            (Value::Number(-2), Some(total)) if keys::topic_key(total).is_some() => {
+                config.value(total).to_string()
+            }
+            (value, _) => value.to_string(),
+        })
+    }
+
+    fn reserved_topics(&self) -> Vec<String> {
+        node::topics::written_by_brokers(&self.config)
     }
 
     fn is_list(&self, kind: ConfigResourceKind, name: &str) -> bool {

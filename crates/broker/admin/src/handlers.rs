@@ -25,6 +25,7 @@ mod describe_user_scram_credentials;
 mod elect_leaders;
 mod enabling_tiering;
 mod expire_delegation_token;
+mod governance;
 mod incremental_alter_configs;
 mod list_config_resources;
 mod list_partition_reassignments;
@@ -34,7 +35,7 @@ mod update_features;
 
 use std::sync::Arc;
 
-use node::api::{Api, Listeners};
+use node::api::{Api, ApiId, Listeners};
 use protocol::ApiKey;
 
 use crate::Admin;
@@ -82,6 +83,10 @@ pub(crate) fn apis(service: &Arc<Admin>) -> Vec<Api> {
 
 fn security_apis() -> Vec<Api> {
     vec![
+        Api::new(ApiId::Governance, governance::VERSIONS, |context, input| {
+            context.answer_later(input, governance::handle)
+        })
+        .on(Listeners::All),
         Api::new(ApiKey::AlterClientQuotas, alter_client_quotas::VERSIONS, alter_client_quotas::handle)
             .forwarded(),
         Api::new(ApiKey::DescribeClientQuotas, describe_client_quotas::VERSIONS, |context, input| {

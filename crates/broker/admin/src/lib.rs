@@ -1,15 +1,18 @@
-//! The administrative APIs: topics, configuration, ACLs, credentials, quotas, reassignments and features.
+//! The administrative APIs: topics, configuration, ACLs, roles, tenants, credentials, quotas, reassignments and features.
 //!
 //! Most handlers validate a request and turn it into a command for the controller. A broker forwards them
 //! when the active controller is another node.
 
 pub mod config_rules;
+mod governance_reports;
 mod handlers;
 
 use std::sync::Arc;
 
+use findings::Finding;
 use groups::Groups;
 use groups::group_coordinator::GroupCoordinator;
+use node::Node;
 use node::api::Api;
 use node::context::ServiceContext;
 use node::service::Service;
@@ -19,6 +22,7 @@ type Context = ServiceContext<Admin>;
 
 #[derive(Debug)]
 pub struct Admin {
+    node: Arc<Node>,
     groups: Arc<GroupCoordinator>,
     /// Deletes the partition states of a share group before the group itself is deleted.
     share: Arc<Share>,
@@ -26,13 +30,21 @@ pub struct Admin {
 
 impl Admin {
     #[must_use]
-    pub fn new(groups: &Groups, share: &Arc<Share>) -> Arc<Self> {
-        Arc::new(Self { groups: Arc::clone(&groups.coordinator), share: Arc::clone(share) })
+    pub fn new(node: &Arc<Node>, groups: &Groups, share: &Arc<Share>) -> Arc<Self> {
+        Arc::new(Self {
+            node: Arc::clone(node),
+            groups: Arc::clone(&groups.coordinator),
+            share: Arc::clone(share),
+        })
     }
 }
 
 impl Service for Admin {
     fn apis(self: Arc<Self>) -> Vec<Api> {
         handlers::apis(&self)
+    }
+
+    fn findings(&self) -> Vec<Finding> {
+        governance_reports::findings(&self.node)
     }
 }

@@ -3,6 +3,7 @@
 use std::sync::LazyLock;
 
 use node::clock;
+use protocol::FeatureLevel;
 use security::Refusal;
 use security::sasl::Credentials;
 use security::scram::{Credential, ITERATIONS_MIN, ScramKeys, ScramMechanism};
@@ -25,7 +26,12 @@ const CREDENTIALS_SAMPLED_MAX: usize = 16;
 impl Credentials for SaslState {
     fn token(&self, token: &str) -> Result<TokenOwner, TokenFault> {
         let tokens = self.tokens.as_ref().ok_or(TokenFault::UnknownKey)?;
-        tokens.owner(token)
+        let owner = tokens.owner(token)?;
+        if !owner.groups.is_empty() && self.live.image().check_brokers_have(FeatureLevel::GOVERNANCE).is_err()
+        {
+            return Err(TokenFault::GroupsUnsupported);
+        }
+        Ok(owner)
     }
 
     fn delegation_token(
@@ -42,7 +48,7 @@ impl Credentials for SaslState {
         match image.delegation_token(id) {
             Some(token) if !token.is_expired(clock::now()) => {
                 let ends_s = token.expiry_timestamp.0 / 1000;
-                let owner = TokenOwner { user: token.owner.name.to_string(), ends_s };
+                let owner = TokenOwner { user: token.owner.name.to_string(), ends_s, groups: Vec::new() };
                 (tokens.credential(id, mechanism, salt), Ok(owner))
             }
             _ => refuse(Refusal::UnknownDelegationToken),

@@ -87,9 +87,11 @@ impl From<Step> for Progress {
     fn from(step: Step) -> Self {
         match step {
             Step::Challenge(text) => Self::Challenge(text.into()),
-            Step::Done { user, answer, ends_s, by_delegation_token } => {
-                let principal =
-                    Principal { token_authenticated: by_delegation_token, ..Principal::user(&user) };
+            Step::Done { user, groups, answer, ends_s, by_delegation_token } => {
+                let principal = Principal {
+                    token_authenticated: by_delegation_token,
+                    ..Principal::user(&user).with_groups(&groups)
+                };
                 Self::Done { principal, answer: answer.into(), ends_s }
             }
         }

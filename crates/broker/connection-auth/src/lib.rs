@@ -89,8 +89,6 @@ struct SaslService<S> {
     /// Shared with the future of the current SASL step. Both run in the connection's task, so the lock is
     /// never contended.
     authentication: Arc<Mutex<Authentication>>,
-    /// Whether `inner` has received the principal, which re-authentication cannot change.
-    is_identified: bool,
 }
 
 /// The authentication state of one connection.
@@ -117,6 +115,8 @@ struct Session {
     principal: Arc<Principal>,
     mechanism: Mechanism,
     ends: Option<Instant>,
+    /// Whether the listener's service has received `principal`. Re-authentication keeps its name, but can change its groups.
+    is_announced: bool,
 }
 
 /// How the response to a token is framed.
@@ -136,7 +136,7 @@ impl<S: Identified> SaslService<S> {
             reauthenticated_at: None,
             newcomer: Some(newcomer),
         };
-        Self { inner, authentication: Arc::new(Mutex::new(authentication)), is_identified: false }
+        Self { inner, authentication: Arc::new(Mutex::new(authentication)) }
     }
 
     fn token(&self, mut running: SaslExchange, frame: Bytes) -> Reply {
@@ -264,7 +264,7 @@ impl Authentication {
             self.sasl_state.auth_log.record_success(self.client.peer, &principal, how);
         }
         let ends = lasts.map(|lasts| Instant::now() + lasts);
-        self.session = Some(Session { principal, mechanism, ends });
+        self.session = Some(Session { principal, mechanism, ends, is_announced: false });
         Ok(lasts.unwrap_or_default())
     }
 
@@ -334,7 +334,7 @@ impl<S: Identified> Service for SaslService<S> {
                 Reply::CloseQuietly("the SASL session expired without re-authentication".to_owned())
             }
             Some(session) => {
-                if !std::mem::replace(&mut self.is_identified, true) {
+                if !std::mem::replace(&mut session.is_announced, true) {
                     self.inner.identify(&session.principal);
                 }
                 self.inner.call(frame)

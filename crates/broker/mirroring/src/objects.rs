@@ -1,4 +1,4 @@
-//! ACLs, quotas, users and group settings in one form, and the rule by which a mirror changes them. Pure.
+//! ACLs, roles, tenants, quotas, users and group settings in one form, and the rule by which a mirror changes them. Pure.
 //!
 //! A mirror creates what is missing, and marks each object that both clusters have. The mark says whether the mirror may change it. When the
 //! topics return to the other cluster, its mirror [adopts](adopt) the marked objects, so that their owner changes with that of the topics.
@@ -9,6 +9,7 @@ use metadata::{ConfigResourceKind, MetadataImage, MetadataRecord, MirrorKey};
 use model::Uuid;
 use security::acl::Acl;
 use serde::{Deserialize, Serialize};
+use tenancy::Tenant;
 
 use crate::settings::Kind;
 
@@ -40,6 +41,15 @@ pub(crate) enum Object {
     GroupSetting {
         group: String,
         key: String,
+    },
+    RoleMember {
+        role: String,
+        member: String,
+    },
+    /// Its content is the tenant as JSON.
+    Tenant {
+        name: String,
+        prefix: String,
     },
 }
 
@@ -90,7 +100,7 @@ pub(crate) type Objects = BTreeMap<Object, Content>;
 impl Object {
     pub(crate) fn kind(&self) -> Kind {
         match self {
-            Self::Acl { .. } => Kind::Acls,
+            Self::Acl { .. } | Self::RoleMember { .. } | Self::Tenant { .. } => Kind::Acls,
             Self::Quota { .. } => Kind::Quotas,
             Self::User { .. } => Kind::Users,
             Self::GroupSetting { .. } => Kind::GroupSettings,
@@ -139,6 +149,8 @@ impl std::fmt::Display for Object {
             }
             Self::User { name, .. } => write!(f, "user {name}"),
             Self::GroupSetting { group, key } => write!(f, "{key} of group {group}"),
+            Self::RoleMember { role, member } => write!(f, "member {member} of role {role}"),
+            Self::Tenant { name, .. } => write!(f, "tenant {name}"),
         }
     }
 }
@@ -146,7 +158,14 @@ impl std::fmt::Display for Object {
 /// Returns this cluster's objects of one kind.
 pub(crate) fn local(image: &MetadataImage, kind: Kind) -> Objects {
     match kind {
-        Kind::Acls => image.acls().iter().map(|(_, acl)| (Object::of_acl(acl), Content::Acl)).collect(),
+        Kind::Acls => {
+            let roles = &image.acls().roles;
+            let members = roles
+                .iter()
+                .flat_map(|role| roles.members(role).map(|member| of_member(&role.name, member.to_string())));
+            let acls = image.acls().iter().map(|(_, acl)| (Object::of_acl(acl), Content::Acl));
+            acls.chain(members).chain(image.tenants().iter().map(of_tenant)).collect()
+        }
         Kind::Quotas => {
             let mut quotas = Objects::new();
             for (entity, values) in image.client_quotas() {
@@ -183,6 +202,15 @@ pub(crate) fn local(image: &MetadataImage, kind: Kind) -> Objects {
         }
         Kind::Schemas => Objects::new(),
     }
+}
+
+pub(crate) fn of_member(role: &str, member: String) -> (Object, Content) {
+    (Object::RoleMember { role: role.to_owned(), member }, Content::Acl)
+}
+
+pub(crate) fn of_tenant(tenant: &Tenant) -> (Object, Content) {
+    let object = Object::Tenant { name: tenant.name.clone(), prefix: tenant.prefix.clone() };
+    (object, Content::Setting(serde_json::to_string(tenant).unwrap_or_default()))
 }
 
 pub(crate) fn acl_ids(image: &MetadataImage) -> BTreeMap<Object, Uuid> {

@@ -98,6 +98,10 @@ impl Ownership<'_> {
             self.image.topics_of_mirror(self.name).map(|(topic, _)| &*topic.name).collect();
         let (mut narrowed, limit) = (Objects::new(), objects.len() + NARROWED_MAX);
         for (object, content) in objects {
+            // The owners of a tenant can grant access to every topic with its prefix.
+            if matches!(&object, Object::Tenant { prefix, .. } if !self.settings.selects_all_topics(prefix)) {
+                continue;
+            }
             let allows =
                 matches!(object, Object::Acl { permission, .. } if permission == Permission::Allow.code());
             match topic_pattern(&object).filter(|_| allows) {

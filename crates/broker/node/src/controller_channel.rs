@@ -250,7 +250,9 @@ impl ControllerChannel {
         };
         match ErrorCode::from_code(response.error_code) {
             ErrorCode::None => {}
-            ErrorCode::UnsupportedVersion | ErrorCode::InvalidRequest => return Forwarded::Malformed,
+            ErrorCode::UnsupportedVersion
+            | ErrorCode::InvalidRequest
+            | ErrorCode::PrincipalDeserializationFailure => return Forwarded::Malformed,
             _ => return Forwarded::Failed,
         }
         if let Some(offset) = response.unknown_tags.read(tags::METADATA_OFFSET) {
@@ -297,17 +299,21 @@ fn octets(address: IpAddr) -> Bytes {
     }
 }
 
-/// Serializes a principal with a version prefix, as Kafka does.
+/// Serializes a principal with a version prefix, as Kafka does. One with groups has version 1, so that a controller that would ignore
+/// them refuses the request.
 pub fn principal_data(principal: &Principal) -> Option<Bytes> {
-    let principal = DefaultPrincipalData {
+    let mut data = DefaultPrincipalData {
         type_: (&*principal.kind).into(),
         name: (&*principal.name).into(),
         token_authenticated: principal.token_authenticated,
         ..DefaultPrincipalData::default()
     };
+    if let Some(groups) = principal.encode_groups() {
+        data.unknown_tags.set(tags::GROUPS, &groups);
+    }
     let mut bytes = BytesMut::new();
-    bytes.put_i16(0);
-    bytes.extend_from_slice(&principal.to_bytes(0).ok()?);
+    bytes.put_i16(i16::from(!principal.groups.is_empty()));
+    bytes.extend_from_slice(&data.to_bytes(0).ok()?);
     Some(bytes.freeze())
 }
 

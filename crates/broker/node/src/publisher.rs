@@ -119,7 +119,8 @@ impl BrokerPublisher {
         for resource in &delta.configs_changed {
             match resource.kind {
                 ConfigResourceKind::Topic => self.replicas.update_config(&resource.name),
-                ConfigResourceKind::Broker if Mirror::is_stored_in(resource) => {}
+                ConfigResourceKind::Broker
+                    if Mirror::is_stored_in(resource) || metadata::holds_governance(resource) => {}
                 ConfigResourceKind::Broker if let Some(name) = TableState::name_in(resource) => {
                     image.table(name).inspect(|state| self.replicas.update_config(&state.topic));
                 }

@@ -53,9 +53,19 @@ pub fn is_audit_topic(config: &Config, name: &str) -> bool {
 /// Returns whether a topic may validate its records against the schema registry. Those that brokers write to may not.
 #[must_use]
 pub fn may_validate_schemas(config: &Config, name: &str) -> bool {
-    !is_audit_topic(config, name)
-        && !is_internal(name)
-        && ![SCHEMAS, REMOTE_LOG_METADATA, CRUISE_CONTROL_METRICS].contains(&name)
+    !written_by_brokers(config).iter().any(|topic| topic == name)
+}
+
+/// Returns the topics that brokers write their own records to.
+#[must_use]
+pub fn written_by_brokers(config: &Config) -> Vec<String> {
+    let audit = Some(config.get_str(keys::OTTLA_AUDIT_TOPIC)).filter(|name| is_audit_topic(config, name));
+    INTERNAL
+        .into_iter()
+        .chain([SCHEMAS, REMOTE_LOG_METADATA, CRUISE_CONTROL_METRICS])
+        .map(str::to_owned)
+        .chain(audit)
+        .collect()
 }
 
 /// # Errors

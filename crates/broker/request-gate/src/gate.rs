@@ -162,7 +162,14 @@ fn has_permission(context: &RequestContext, kind: ResourceType, name: &str) -> b
     let Some(last) = needed.next_back() else { return false };
     // Write permission on any topic implies IdempotentWrite.
     let may_write = || last.operation == Operation::IdempotentWrite && context.may_write_any_topic();
+    // The handler limits an owner to its tenants.
+    let may_as_owner = || {
+        kind == ResourceType::Cluster
+            && context.may_as_tenant_owner(&context.node.image(), last.operation)
+            && context.may_or(true, last.operation, kind, name)
+    };
     needed.any(|permission| context.may_quietly(permission.operation, kind, name))
         || may_write()
+        || may_as_owner()
         || context.may_also(last.operation, kind, name)
 }

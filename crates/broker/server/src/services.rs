@@ -53,7 +53,7 @@ impl Services {
             transactions.clone(),
             share.clone(),
             Discovery::new(node, &groups, &transactions, &share),
-            Admin::new(&groups, &share),
+            Admin::new(node, &groups, &share),
             registry,
             mirroring,
             tables,

@@ -115,7 +115,13 @@ fn limits(config: &Config, metadata: Option<&MetadataExport>) -> Vec<String> {
     let groups = metadata.groups_losing_settings().map(|groups| {
         format!("Kafka 3.9 has no group configuration, so that of these groups is omitted: {groups}.")
     });
-    [release, tiered, groups].into_iter().flatten().collect()
+    let tenants = metadata
+        .tenants()
+        .map(|tenants| format!("Kafka has no tenants, so the rules of these are omitted: {tenants}."));
+    let lost = metadata.lost_permissions().into_iter().map(|permission| {
+        format!("Kafka has no groups or roles, so this permission is lost: {}", commands::escape(&permission))
+    });
+    [release, tiered, groups, tenants].into_iter().flatten().chain(lost).collect()
 }
 
 /// The directories of the node, locked.

@@ -36,7 +36,7 @@ impl Config {
         authorizer.map(Some).map_err(|error| {
             Problem::with_remedy(
                 format!("{SUPER_USERS}: {error}"),
-                "separate principals with semicolons, such as User:admin;User:broker",
+                "list users and groups, and separate principals with semicolons, such as User:admin;User:broker",
             )
         })
     }

@@ -107,7 +107,7 @@ pub fn describe_client_metrics(config: &Config, overrides: &ConfigImage) -> Vec<
 /// Prefix of the keys that Kafka does not have.
 const OWN_PREFIX: &str = "ottla.";
 
-/// Describes every broker key that Kafka has, plus any `ottla.*` or undeclared key that is set. A comparison
+/// Describes every broker key that Kafka has, plus any `ottla.*`, `confluent.*` or undeclared key that is set. A comparison
 /// with Kafka's documentation therefore shows no unexpected keys.
 #[must_use]
 pub fn describe_broker(config: &Config, dynamic: &DynamicBrokerConfigs) -> Vec<DescribedConfig> {
@@ -116,7 +116,7 @@ pub fn describe_broker(config: &Config, dynamic: &DynamicBrokerConfigs) -> Vec<D
         [&dynamic.broker, &dynamic.cluster_default].iter().any(|layer| layer.get(key.name).is_some())
     };
     let is_shown = |key: &ConfigKey| {
-        if key.name.starts_with(OWN_PREFIX) {
+        if key.name.starts_with(OWN_PREFIX) || key.name.starts_with("confluent.") {
             config.static_value(key.name).is_some()
         } else {
             !key.internal || is_set(key)

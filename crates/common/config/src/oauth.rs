@@ -12,7 +12,7 @@ use super::error::Problem;
 use super::listener_config::{ListenerConfig, ResolvedValue};
 use super::login_module::login_module;
 use super::tls::jvm_truststore;
-use super::{TlsConfig, allow_lists, keys};
+use super::{Config, TlsConfig, allow_lists, keys};
 pub use options::provider_tls;
 
 /// Kafka's bundled validators that verify signatures. Their checks are built in here.
@@ -136,7 +136,38 @@ fn rules(own: ListenerConfig<'_>) -> Result<TokenRules, Problem> {
         issuer,
         user_claim: find(keys::SASL_OAUTHBEARER_SUB_CLAIM_NAME)?.text().unwrap_or("sub").to_owned(),
         clock_skew_s: find(keys::SASL_OAUTHBEARER_CLOCK_SKEW_SECONDS)?.number(),
+        groups_claim: groups_claim(own)?,
+        name_prefix: find(keys::OTTLA_OAUTH_NAME_PREFIX)?.text().unwrap_or_default().to_owned(),
     })
+}
+
+fn groups_claim(own: ListenerConfig<'_>) -> Result<Option<String>, Problem> {
+    let (ours, synonym) =
+        (find(own, keys::OTTLA_OAUTH_GROUPS_CLAIM)?, find(own, keys::CONFLUENT_OAUTH_GROUPS_CLAIM_NAME)?);
+    match [&ours, &synonym].map(|found| found.text().filter(|claim| !claim.is_empty())) {
+        [Some(a), Some(b)] if a != b => Err(Problem::with_remedy(
+            format!("{} is {a}, but its synonym {} is {b}", ours.source_label, synonym.source_label),
+            "remove one of them",
+        )),
+        // A JSONPath would be taken for the name of a claim that no token has, so no deny for a group would apply.
+        [Some(claim), _] | [_, Some(claim)] if claim.starts_with("$.") || claim.starts_with("$[") => {
+            Err(Problem::with_remedy(
+                format!("the groups claim {claim} is a JSONPath, which is not supported"),
+                "write a JSON pointer, such as /realm_access/roles",
+            ))
+        }
+        [a, b] => Ok(a.or(b).map(str::to_owned)),
+    }
+}
+
+impl Config {
+    /// Returns whether any listener reads groups from tokens.
+    #[must_use]
+    pub fn reads_groups(&self) -> bool {
+        self.listeners()
+            .iter()
+            .any(|listener| matches!(groups_claim(ListenerConfig::new(self, &listener.name)), Ok(Some(_))))
+    }
 }
 
 #[cfg(test)]
@@ -247,6 +278,24 @@ mod tests {
         let validator = |class: &str| with("", &[&format!("sasl.oauthbearer.jwt.validator.class={class}")]);
         assert!(validator("a.B").unwrap_err().contains("custom Java classes"));
         assert!(validator(VALIDATORS[1]).is_ok());
+    }
+
+    #[test]
+    fn groups_claim_has_a_synonym_and_can_differ_by_listener() {
+        let claim =
+            |more: &[&str]| with("", more).map(|config| config.rules.groups_claim.unwrap_or_default());
+        assert_eq!(claim(&["confluent.oauth.groups.claim.name=a"]).as_deref(), Ok("a"));
+        assert_eq!(
+            claim(&["ottla.oauth.groups.claim=a", "listener.name.clients.ottla.oauth.groups.claim=/b/c"])
+                .as_deref(),
+            Ok("/b/c")
+        );
+        assert!(
+            claim(&["ottla.oauth.groups.claim=a", "confluent.oauth.groups.claim.name=b"])
+                .unwrap_err()
+                .contains("synonym")
+        );
+        assert!(claim(&["ottla.oauth.groups.claim=$.groups"]).unwrap_err().contains("JSON pointer"));
     }
 
     #[test]

@@ -291,10 +291,13 @@ fn check_custom_classes(config: &Config, problems: &mut Vec<Problem>) {
     };
     let is_built_in = |assignor: &String| ASSIGNORS.contains(&assignor.as_str());
     for (key, without) in [
-        (keys::CREATE_TOPIC_POLICY_CLASS_NAME.name(), "topics are then created without a policy check"),
+        (
+            keys::CREATE_TOPIC_POLICY_CLASS_NAME.name(),
+            "topics are then created without a policy check, until you set rules with `ottla tenant set default`",
+        ),
         (
             keys::ALTER_CONFIG_POLICY_CLASS_NAME.name(),
-            "config changes are then applied without a policy check",
+            "config changes are then applied without a policy check, until you set rules with `ottla tenant set default`",
         ),
         (keys::PRINCIPAL_BUILDER_CLASS.name(), "principals then get Kafka's default names"),
         (keys::GROUP_CONSUMER_ASSIGNORS.name(), "the built-in assignors are uniform and range"),

@@ -311,6 +311,10 @@ checks! {
         "Run `ottla config set topic:_schemas cleanup.policy=compact ottla.registry.protect=true`.";
     SCHEMAS_OTHER_WRITER = "KafkaOtherSchemaRegistry", Warning, Clients,
         "Stop the other registry servers, which `ottla group describe GROUP` lists, or send changes to them.";
+    TENANT_RULES_BROKEN = "KafkaTenantRulesBroken", Warning, Clients,
+        "Change the topics that `ottla tenant describe TENANT` lists, or the rules.";
+    ACL_MATCHES_NOBODY = "KafkaAclMatchesNobody", Warning, Clients,
+        "Fix the cause, or replace the ACLs that `ottla acl list` shows for PRINCIPAL.";
     AUTHENTICATION_FAILURES = "KafkaLoginsFail", Warning, Clients,
         "The broker's log names each client and the reason.",
         alert(

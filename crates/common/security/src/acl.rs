@@ -13,7 +13,7 @@
 //! ```
 //!
 //! An ACL applies to a resource if its pattern is the resource's name, a prefix of the name, or the literal
-//! `*`.
+//! `*`. It applies to a client if it names the user, `User:*`, one of the user's groups, or a role of the user or of such a group.
 
 mod authorizer;
 mod codes;
@@ -23,6 +23,7 @@ mod host;
 mod index;
 mod patterns;
 mod remedy;
+mod roles;
 
 pub use authorizer::{AccessRequest, Authorizer, AuthorizerError, Decision, Rule};
 pub use codes::{Operation, PatternType, Permission, ResourceType};
@@ -30,6 +31,7 @@ pub use entry::Acl;
 pub use filter::{AclFilter, UnknownFilter};
 pub use host::{HostPattern, InvalidCidr};
 pub use index::AclIndex;
+pub use roles::Roles;
 
 /// Matches any resource name, principal name or host.
 pub const WILDCARD: &str = "*";

@@ -1,10 +1,13 @@
 //! The identity of a client.
 
 use std::cmp::Ordering;
+use std::collections::BTreeSet;
 use std::fmt;
 use std::hash::{Hash, Hasher};
 use std::str::FromStr;
 use std::sync::{Arc, LazyLock};
+
+use bytes::Bytes;
 
 /// An identity established by a listener and named in ACLs, such as `User:alice`. Only the type and name are
 /// compared.
@@ -16,11 +19,17 @@ pub struct Principal {
     /// Whether the client authenticated with a delegation token, in which case it may not obtain further
     /// tokens. Ignored in comparisons.
     pub token_authenticated: bool,
+    /// The groups that the client's token lists, sorted. Ignored in comparisons, so equal principals can have different permissions.
+    pub groups: Arc<[Principal]>,
 }
 
 impl Principal {
     /// The principal type of users.
     pub const USER: &str = "User";
+    /// The principal type of an identity provider's groups.
+    pub const GROUP: &str = "Group";
+    /// The principal type of roles, whose members are users and groups.
+    pub const ROLE: &str = "Role";
 
     #[must_use]
     pub fn user(name: &str) -> Self {
@@ -29,7 +38,57 @@ impl Principal {
 
     #[must_use]
     pub fn new(kind: &str, name: &str) -> Self {
-        Self { kind: Arc::from(kind), name: Arc::from(name), token_authenticated: false }
+        Self {
+            kind: Arc::from(kind),
+            name: Arc::from(name),
+            token_authenticated: false,
+            groups: Arc::default(),
+        }
+    }
+
+    /// Returns this principal as a member of the groups with these names.
+    #[must_use]
+    pub fn with_groups(self, names: &[impl AsRef<str>]) -> Self {
+        let kind: Arc<str> = Arc::from(Self::GROUP);
+        let group = |name: &str| Self {
+            kind: Arc::clone(&kind),
+            name: name.into(),
+            token_authenticated: false,
+            groups: Arc::default(),
+        };
+        let sorted: BTreeSet<&str> = names.iter().map(AsRef::as_ref).collect();
+        Self { groups: sorted.into_iter().map(group).collect(), ..self }
+    }
+
+    #[must_use]
+    pub fn is_member_of(&self, group: &Self) -> bool {
+        *group.kind == *Self::GROUP && self.groups.binary_search_by(|own| own.name.cmp(&group.name)).is_ok()
+    }
+
+    /// Returns whether this is a group or a role.
+    #[must_use]
+    pub fn has_members(&self) -> bool {
+        matches!(&*self.kind, Self::GROUP | Self::ROLE)
+    }
+
+    /// Returns whether this is `Group:*` or `Role:*`, which look like wildcards but are none.
+    #[must_use]
+    pub fn is_false_wildcard(&self) -> bool {
+        self.has_members() && *self.name == *"*"
+    }
+
+    /// Returns the groups' names as a JSON array, for a request that is forwarded to another node. Returns `None` if there are none.
+    #[must_use]
+    pub fn encode_groups(&self) -> Option<Bytes> {
+        let names: Vec<&str> = self.groups.iter().map(|group| &*group.name).collect();
+        (!names.is_empty()).then(|| serde_json::Value::from(names).to_string().into())
+    }
+
+    /// Adds the groups that [`Self::encode_groups`] returned. Returns `None` if they are malformed.
+    #[must_use]
+    pub fn with_encoded_groups(self, encoded: Option<&[u8]>) -> Option<Self> {
+        let Some(encoded) = encoded else { return Some(self) };
+        Some(self.with_groups(&serde_json::from_slice::<Vec<String>>(encoded).ok()?))
     }
 
     /// Returns the principal of unauthenticated clients, `User:ANONYMOUS`.

@@ -50,7 +50,7 @@ pub enum Step {
     Challenge(String),
     /// The client is authenticated as `user`. `answer` is the final message and may be empty. `ends_s` is
     /// when the credential expires, in Unix seconds, if it does.
-    Done { user: String, answer: String, ends_s: Option<i64>, by_delegation_token: bool },
+    Done { user: String, groups: Vec<String>, answer: String, ends_s: Option<i64>, by_delegation_token: bool },
 }
 
 /// The state of one SASL authentication exchange.
@@ -148,16 +148,22 @@ impl Exchange {
         match (self.mechanism, self.begun.take()) {
             (Mechanism::Plain, _) => {
                 let user = plain::authenticate(message, credentials)?;
-                Ok(Step::Done { user, answer: String::new(), ends_s: None, by_delegation_token: false })
+                Ok(Step::Done {
+                    user,
+                    groups: Vec::new(),
+                    answer: String::new(),
+                    ends_s: None,
+                    by_delegation_token: false,
+                })
             }
             (Mechanism::Scram(_), Some(begun)) => {
                 let (user, answer) = begun.finish(message)?;
                 let by_delegation_token = matches!(user, ScramUser::DelegationTokenOwner(_));
                 let (user, ends_s) = match user {
                     ScramUser::Named(user) => (user, None),
-                    ScramUser::DelegationTokenOwner(TokenOwner { user, ends_s }) => (user, Some(ends_s)),
+                    ScramUser::DelegationTokenOwner(TokenOwner { user, ends_s, .. }) => (user, Some(ends_s)),
                 };
-                Ok(Step::Done { user, answer, ends_s, by_delegation_token })
+                Ok(Step::Done { user, groups: Vec::new(), answer, ends_s, by_delegation_token })
             }
             (Mechanism::OAuthBearer, _) => {
                 if let Some(refused) = self.refused.take() {
@@ -168,9 +174,9 @@ impl Exchange {
                     Ok(TokenOwner { user, .. }) if !wanted.is_empty() && wanted != user => {
                         Err(Refused { user: Some(user), why: Refusal::AuthorizationIdMismatch })
                     }
-                    Ok(TokenOwner { user, ends_s }) => {
+                    Ok(TokenOwner { user, ends_s, groups }) => {
                         let (answer, ends_s) = (String::new(), Some(ends_s));
-                        Ok(Step::Done { user, answer, ends_s, by_delegation_token: false })
+                        Ok(Step::Done { user, groups, answer, ends_s, by_delegation_token: false })
                     }
                     Err(fault) => {
                         self.refused = Some(Refused::without_user(Refusal::Token(fault)));

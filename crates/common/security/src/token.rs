@@ -5,10 +5,12 @@
 //! Unlike Kafka, we do not require `iat` and do not check the format of claims that decide nothing, such as
 //! the scope.
 
+mod groups;
 mod json;
 
 use serde_json::Value;
 
+use crate::Principal;
 use json::Object;
 
 /// The requirements that a token's claims must meet.
@@ -22,6 +24,10 @@ pub struct TokenRules {
     pub user_claim: String,
     /// How far the clocks of issuer and broker may differ, in seconds.
     pub clock_skew_s: i64,
+    /// The claim that lists the user's groups: its name, or a JSON pointer. `None` ignores groups.
+    pub groups_claim: Option<String>,
+    /// Precedes the names of the user and the groups.
+    pub name_prefix: String,
 }
 
 /// The user that a valid token identifies.
@@ -30,6 +36,14 @@ pub struct TokenOwner {
     pub user: String,
     /// The token's expiry in Unix seconds.
     pub ends_s: i64,
+    pub groups: Vec<String>,
+}
+
+impl TokenOwner {
+    #[must_use]
+    pub fn principal(&self) -> Principal {
+        Principal::user(&self.user).with_groups(&self.groups)
+    }
 }
 
 /// A token's signature and the bytes that it covers. The header fields are untrusted: they may select a key,
@@ -67,6 +81,14 @@ pub enum TokenFault {
     Audience,
     #[error("it lacks the claim that names the user, sasl.oauthbearer.sub.claim.name")]
     User,
+    #[error("the claim that ottla.oauth.groups.claim names is neither a string nor a list of strings")]
+    GroupsType,
+    #[error("it lists more than 1,000 groups")]
+    TooManyGroups,
+    #[error("the provider has replaced its groups with a reference, as it does for a user with too many")]
+    GroupsElsewhere,
+    #[error("it has groups, but a broker of the cluster runs a release that would ignore them")]
+    GroupsUnsupported,
 }
 
 impl TokenFault {
@@ -121,7 +143,18 @@ impl TokenRules {
         // Trim as Java does. `str::trim` would also turn "admin" with a no-break space into "admin".
         match claims.text(&self.user_claim).map(|user| user.trim_matches(|c| c <= ' ')) {
             None | Some("") => Err(TokenFault::User),
-            Some(user) => Ok(TokenOwner { user: user.to_owned(), ends_s }),
+            Some(user) => {
+                let groups = self
+                    .groups_claim
+                    .as_deref()
+                    .map_or(Ok(Vec::new()), |claim| groups::read(claims, claim))?;
+                let prefixed = |name: &str| [&self.name_prefix, name].concat();
+                Ok(TokenOwner {
+                    user: prefixed(user),
+                    ends_s,
+                    groups: groups.into_iter().map(prefixed).collect(),
+                })
+            }
         }
     }
 
@@ -169,18 +202,55 @@ mod tests {
         format!("{}.{}.{}", encode(r#"{"alg":"RS256","kid":"a"}"#), encode(claims), encode("signature"))
     }
 
-    fn owner(claims: &str) -> Result<String, TokenFault> {
-        let rules = TokenRules {
+    fn rules() -> TokenRules {
+        TokenRules {
             audiences: vec!["kafka".to_owned(), "other".to_owned()],
             issuer: Some("https://me".to_owned()),
             user_claim: "sub".to_owned(),
             clock_skew_s: 30,
+            groups_claim: None,
+            name_prefix: String::new(),
+        }
+    }
+
+    #[test]
+    fn groups_are_read_exactly_or_the_token_is_refused() {
+        let groups = |claim: &str, members: &str| {
+            let rules =
+                TokenRules { groups_claim: Some(claim.to_owned()), name_prefix: "p:".to_owned(), ..rules() };
+            let token =
+                token(&format!(r#"{{"sub":"a","iss":"https://me","aud":"kafka","exp":2000,{members}}}"#));
+            rules
+                .owner(&token, 1000, |_| Ok(()))
+                .map(|owner| format!("{} {}", owner.user, owner.groups.join("|")))
         };
+        let many = |count: usize| format!(r#""g":[{}]"#, vec![r#""x""#; count].join(","));
+        assert!(groups("g", &many(1000)).is_ok());
+        for (claim, members, expected) in [
+            ("g", r#""g":["/pay/devs"," X"]"#, Ok("p:a p:/pay/devs|p: X")),
+            ("g", r#""g":"a,b""#, Ok("p:a p:a,b")),
+            ("g", r#""other":1"#, Ok("p:a ")),
+            ("https://me/g", r#""https://me/g":["a"]"#, Ok("p:a p:a")),
+            ("/r/a~1b", r#""r":{"a/b":["a"]}"#, Ok("p:a p:a")),
+            ("/r/roles", r#""r":{}"#, Ok("p:a ")),
+            ("/r/roles", r#""r":"roles""#, Err(TokenFault::GroupsType)),
+            ("g", r#""g":["a",1]"#, Err(TokenFault::GroupsType)),
+            ("g", r#""g":{"a":1}"#, Err(TokenFault::GroupsType)),
+            ("g", &many(1001), Err(TokenFault::TooManyGroups)),
+            ("g", r#""_claim_names":{"g":"src1"}"#, Err(TokenFault::GroupsElsewhere)),
+            ("groups", r#""hasgroups":true"#, Err(TokenFault::GroupsElsewhere)),
+            ("roles", r#""_claim_names":{"groups":"src1"},"roles":["a"]"#, Ok("p:a p:a")),
+        ] {
+            assert_eq!(groups(claim, members), expected.map(str::to_owned), "{members}");
+        }
+    }
+
+    fn owner(claims: &str) -> Result<String, TokenFault> {
         let verify = |signature: Signature<'_>| {
             assert_eq!((signature.algorithm, signature.key_id), ("RS256", Some("a")));
             if signature.signature == b"signature" { Ok(()) } else { Err(TokenFault::Signature) }
         };
-        rules.owner(&token(claims), 1000, verify).map(|owner| owner.user)
+        rules().owner(&token(claims), 1000, verify).map(|owner| owner.user)
     }
 
     #[test]

@@ -37,6 +37,12 @@ pub trait ConfigRules: Send + Sync {
     fn check_growth(&self, _image: &MetadataImage, _topic: &str) -> Result<(), ApiError> {
         Ok(())
     }
+    /// Returns the effective value of a topic setting, for a topic with these overrides. Returns `None` if there is no such setting.
+    fn topic_value(&self, image: &MetadataImage, overrides: &ConfigImage, name: &str) -> Option<String>;
+    /// Returns the topics that brokers write to. They belong to no tenant, and no tenant's rule applies to them.
+    fn reserved_topics(&self) -> Vec<String> {
+        Vec::new()
+    }
     /// Returns whether the key is a list, which APPEND and SUBTRACT require.
     fn is_list(&self, kind: ConfigResourceKind, name: &str) -> bool;
     /// Returns the value that applies if the key is not set.

@@ -38,6 +38,7 @@ use crate::partition_change::image_with;
 use crate::published::Published;
 use crate::quorum::{BoxFuture, QuorumOptions};
 use crate::raft::{NodeOptions, RaftError, RaftNode, SnapshotOptions, voter_directory};
+use crate::tenant_rules::TenantRules;
 
 /// A forward step of the wall clock shortens the time in which a deleted topic can be undeleted only after it has lasted this long,
 /// as for log retention.
@@ -349,7 +350,8 @@ impl Controller {
     pub async fn undelete_topic(&self, id: Uuid, validate_only: bool) -> Result<CreatedTopic, ApiError> {
         let now = self.expiry_time(UNDELETE_STEP_DELAY_MS);
         let decided = self.command(|image| {
-            let mut decision = undelete_topic::decide(image, now, id);
+            let mut decision =
+                undelete_topic::decide_within_total(&TenantRules::new(image, self.rules()), now, id);
             if validate_only {
                 decision.records.clear();
             }
@@ -437,8 +439,11 @@ impl Controller {
             let nodes = Nodes { image, controllers: &controllers };
             let mut records = Vec::new();
             let mut answer = Vec::with_capacity(resources.len());
+            let tenants = TenantRules::new(image, self.rules());
             for (resource, changes) in &resources {
                 let altered = alter(&nodes, resource, changes, &*self.options.config_rules);
+                let altered =
+                    altered.and_then(|altered| tenants.check_settings(resource, &altered).map(|()| altered));
                 answer.push(altered.map(|altered| records.extend(altered)));
             }
             records.extend(alter_configs::eligible_after(image, self.rules(), &records));
@@ -492,6 +497,7 @@ mod brokers;
 mod delegation_tokens;
 mod duties;
 mod elections;
+mod governance;
 mod log_dirs;
 mod mirrors;
 mod observing;

@@ -27,6 +27,7 @@ use std::sync::Arc;
 
 use metadata::{ConfigResourceKind, TopicImage};
 use model::Millis;
+use security::acl::{Acl, PatternType, Permission};
 use storage::fs::Fs;
 
 use crate::adoption::{has_static_directory, named, tiered_topics};
@@ -72,6 +73,11 @@ pub enum ExportError {
          kafka-features.sh upgrade, and stop them"
     )]
     ScramUnsupported,
+    #[error(
+        "an ACL denies access to {0}, and Apache Kafka would ignore it because it has no groups or roles: start the nodes, replace it \
+         with ACLs for users, and stop them"
+    )]
+    DeniesMembers(String),
     #[error("{}: {reason}", path.display())]
     Snapshot { path: PathBuf, reason: String },
     #[error(
@@ -112,6 +118,12 @@ impl MetadataExport {
         if let Some((name, _)) = state.image.mirrors().next() {
             return Err(ExportError::HasMirror(Arc::clone(name)));
         }
+        let mut acls = state.image.acls().iter().map(|(_, acl)| acl);
+        if let Some(acl) = acls.find(|acl| acl.permission == Permission::Deny && acl.principal.has_members())
+        {
+            return Err(ExportError::DeniesMembers(acl.principal.to_string()));
+        }
+        drop(acls);
         if fs.exists(&dir.join(metadata::LOCAL_TABLES_DIR)) {
             return Err(ExportError::HasLocalTables(dir.join(metadata::LOCAL_TABLES_DIR)));
         }
@@ -164,6 +176,32 @@ impl MetadataExport {
         let groups = resources.filter(|resource| resource.kind == ConfigResourceKind::Group);
         let groups: Vec<&str> = groups.map(|resource| &*resource.name).collect();
         (!groups.is_empty() && !self.compatibility().has_group_configs()).then(|| named(&groups))
+    }
+
+    /// Returns the ACLs of groups and roles. They are exported, but Kafka's authorizer ignores them.
+    #[must_use]
+    pub fn lost_permissions(&self) -> Vec<String> {
+        let lost = self.state.image.acls().iter().filter(|(_, acl)| acl.principal.has_members());
+        let describe = |acl: &Acl| {
+            let star = if acl.pattern_type == PatternType::Prefixed { "*" } else { "" };
+            format!(
+                "{} {} on {} {}{star}",
+                acl.principal,
+                acl.operation.title(),
+                acl.resource_type.title(),
+                acl.resource_name
+            )
+        };
+        let mut lost: Vec<String> = lost.map(|(_, acl)| describe(acl)).collect();
+        lost.sort_unstable();
+        lost
+    }
+
+    /// Lists the tenants, whose rules are not exported, if there are any.
+    #[must_use]
+    pub fn tenants(&self) -> Option<String> {
+        let names: Vec<&str> = self.state.image.tenants().iter().map(|tenant| &*tenant.name).collect();
+        (!names.is_empty()).then(|| named(&names))
     }
 
     /// Returns whether the log lists the voters. Otherwise `controller.quorum.voters` must.

@@ -26,6 +26,7 @@ mod placement;
 mod published;
 mod quorum;
 mod raft;
+mod tenant_rules;
 #[cfg(test)]
 mod test_rules;
 mod topic_rules;
@@ -70,5 +71,6 @@ pub use quorum::{
     BoxFuture, NoTransport, QuorumConnection, QuorumOptions, QuorumOrigin, QuorumTransport, QuorumUnreachable,
 };
 pub use raft::{QuorumRecovery, SnapshotId, SnapshotOptions, write_first_voters};
+pub use tenant_rules::TenantRules;
 pub use topic_rules::TopicRules;
 pub use voters::{Voter, VoterListener, VoterRequest, next_voter_request};

@@ -21,6 +21,13 @@ impl ConfigRules for TestRules {
     ) -> Result<(), ApiError> {
         Ok(())
     }
+    fn topic_value(&self, _: &MetadataImage, overrides: &ConfigImage, name: &str) -> Option<String> {
+        (name != "bad")
+            .then(|| overrides.get(name).unwrap_or(if name == "list" { "x" } else { "-1" }).to_owned())
+    }
+    fn reserved_topics(&self) -> Vec<String> {
+        vec!["_schemas".to_owned()]
+    }
     fn is_list(&self, _: ConfigResourceKind, name: &str) -> bool {
         name == "list"
     }

@@ -25,6 +25,7 @@ pub struct MetadataDelta {
     /// Resources whose configs changed, including deleted topics that had configs.
     pub configs_changed: BTreeSet<ConfigResource>,
     pub client_quotas_changed: bool,
+    /// ACLs or the members of roles have changed.
     pub acls_changed: bool,
     pub scram_credentials_changed: bool,
     pub delegation_tokens_changed: bool,

@@ -10,6 +10,7 @@ pub(crate) mod delegation_token;
 pub(crate) mod deleted_topic;
 pub(crate) mod feature_level;
 pub(crate) mod full_log_dirs;
+pub(crate) mod governance;
 mod isr_admission;
 pub(crate) mod mirror;
 pub(crate) mod move_terms;
@@ -27,6 +28,7 @@ use config_resource::{ConfigImage, ConfigResource, DynamicBrokerConfigs};
 use model::{BrokerId, Offset, Uuid};
 use rpds::{HashTrieMapSync, RedBlackTreeMapSync};
 use security::acl::AclIndex;
+use tenancy::Tenants;
 
 use broker::BrokerImage;
 use client_quota::{QuotaEntity, QuotaValues};
@@ -71,6 +73,8 @@ pub struct MetadataImage {
     /// Entities with at least one quota.
     pub(crate) client_quotas: RedBlackTreeMapSync<QuotaEntity, QuotaValues>,
     pub(crate) acls: AclIndex,
+    /// Derived from `configs`, like the roles in `acls`.
+    pub(crate) tenants: Tenants,
     /// Keyed by user name and Kafka's mechanism code.
     pub(crate) scram_credentials: RedBlackTreeMapSync<(Arc<str>, i8), ScramCredential>,
     /// Keyed by token id.
@@ -96,6 +100,7 @@ impl Default for MetadataImage {
             mirrors: mirror::MirrorIndex::default(),
             client_quotas: RedBlackTreeMapSync::default(),
             acls: AclIndex::default(),
+            tenants: Tenants::default(),
             scram_credentials: RedBlackTreeMapSync::default(),
             delegation_tokens: RedBlackTreeMapSync::default(),
             features: Arc::default(),

@@ -16,6 +16,7 @@ pub use delta::{MetadataDelta, TopicDelta};
 pub use features::{
     FEATURES, Feature, FeatureLevels, KRAFT_VERSION, feature, initial_levels, supported_features,
 };
+pub use image::acl::record as acl_record;
 pub use image::broker::{
     BrokerImage, Endpoint, FeatureRange, is_restored_incarnation, restored_incarnation_id,
 };
@@ -25,6 +26,7 @@ pub use image::deleted_topic::{
     DeletedTopic, crash_in_deleted_topics, distrust_in_deleted_topics, forget_topics, remove_topic,
 };
 pub use image::feature_level::{level_features, level_of};
+pub use image::governance::{holds_governance, member_record, tenant_record};
 pub use image::mirror::{
     Mirror, MirrorKey, MirrorPhase, MirrorStep, MirrorTopic, ProducerIdSwap, Promotion, StopPoint,
 };

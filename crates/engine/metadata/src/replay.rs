@@ -21,6 +21,7 @@ use crate::image::broker::BrokerImage;
 use crate::image::client_quota::QuotaEntity;
 use crate::image::delegation_token::DelegationToken;
 use crate::image::deleted_topic::DeletedTopic;
+use crate::image::governance::holds_governance;
 use crate::image::scram::ScramCredential;
 use crate::image::topic::{PartitionImage, TopicImage};
 use crate::image::{MetadataImage, acl};
@@ -387,6 +388,10 @@ impl Replay {
         }
         self.image.index_node_state(record);
         self.image.mirrors.apply(record);
+        if holds_governance(&resource) {
+            self.image.index_governance(record);
+            self.delta.acls_changed = true;
+        }
         self.delta.configs_changed.insert(resource);
         Ok(())
     }

@@ -2,6 +2,7 @@
 
 use protocol::balancing::BALANCING_API_KEY;
 use protocol::diagnostics::DIAGNOSTICS_API_KEY;
+use protocol::governance::GOVERNANCE_API_KEY;
 use protocol::header::begin_response;
 use protocol::mirroring::MIRRORING_API_KEY;
 use protocol::schema_registry::SCHEMA_REGISTRY_API_KEY;
@@ -24,12 +25,19 @@ pub enum ApiId {
     Balancing,
     Mirroring,
     Tables,
+    Governance,
 }
 
 impl ApiId {
     pub fn all() -> impl Iterator<Item = Self> {
-        let private =
-            [Self::SchemaRegistry, Self::Diagnostics, Self::Balancing, Self::Mirroring, Self::Tables];
+        let private = [
+            Self::SchemaRegistry,
+            Self::Diagnostics,
+            Self::Balancing,
+            Self::Mirroring,
+            Self::Tables,
+            Self::Governance,
+        ];
         ApiKey::ALL.iter().copied().map(Self::Kafka).chain(private)
     }
 
@@ -42,6 +50,7 @@ impl ApiId {
             BALANCING_API_KEY => Some(Self::Balancing),
             MIRRORING_API_KEY => Some(Self::Mirroring),
             TABLES_API_KEY => Some(Self::Tables),
+            GOVERNANCE_API_KEY => Some(Self::Governance),
             _ => ApiKey::from_code(code).map(Self::Kafka),
         }
     }
@@ -64,6 +73,7 @@ impl ApiId {
             Self::Balancing => PRIVATE_INDEX + 2,
             Self::Mirroring => PRIVATE_INDEX + 3,
             Self::Tables => PRIVATE_INDEX + 4,
+            Self::Governance => PRIVATE_INDEX + 5,
         }
     }
 
@@ -76,6 +86,7 @@ impl ApiId {
             Self::Balancing => "Balancing",
             Self::Mirroring => "Mirroring",
             Self::Tables => "Tables",
+            Self::Governance => "Governance",
         }
     }
 

@@ -18,6 +18,7 @@ mod records;
 mod reused_name;
 mod schemas;
 mod tables;
+mod tenants;
 mod transactions;
 
 use std::rc::Rc;
@@ -70,6 +71,7 @@ pub(crate) async fn prepare(world: &Rc<World>) -> Vec<(&'static str, Workload)> 
         schemas::prepare if focus == Schemas || by_chance(4);
         metadata::topics if is_mostly(Metadata) || by_chance(3);
         metadata::settings if focus == Metadata || by_chance(2);
+        tenants::run if focus == Metadata || is_mostly(Deletions) || by_chance(3);
         mirror::prepare if focus == Mirrors || may_disturb && by_chance(3);
         quorum::prepare if plan.quorum != Quorum::Static;
         features::prepare if changes_features;

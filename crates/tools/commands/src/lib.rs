@@ -28,11 +28,13 @@ mod quota;
 mod report;
 mod resource_keys;
 mod restored;
+mod role;
 mod schema;
 mod share;
 mod spellings;
 mod streams;
 mod table;
+mod tenant;
 mod throttle;
 mod token;
 mod topic;
@@ -57,7 +59,7 @@ use ui::Output;
 pub use ui::{Column, Failure, Outcome, col, escape};
 pub use words::with_units;
 
-const NOUNS: [&str; 26] = [
+const NOUNS: [&str; 29] = [
     "topic",
     "produce",
     "consume",
@@ -72,6 +74,9 @@ const NOUNS: [&str; 26] = [
     "debug",
     "acl",
     "user",
+    "role",
+    "tenant",
+    "whoami",
     "token",
     "quota",
     "partition",
@@ -112,6 +117,9 @@ pub fn run(noun: &'static str, arguments: impl IntoIterator<Item = OsString>) ->
         "debug" => verbs(noun, &arguments, debug::run),
         "acl" => verbs(noun, &arguments, acl::run),
         "user" => verbs(noun, &arguments, user::run),
+        "role" => verbs(noun, &arguments, role::run),
+        "tenant" => verbs(noun, &arguments, tenant::run),
+        "whoami" => verb(noun, &arguments, role::who_am_i),
         "token" => verbs(noun, &arguments, token::run),
         "quota" => verbs(noun, &arguments, quota::run),
         "partition" => verbs(noun, &arguments, partition::run),
@@ -151,6 +159,9 @@ pub fn command(noun: &str) -> Option<Command> {
         "debug" => debug::DebugVerb::augment_subcommands(command),
         "acl" => acl::AclVerb::augment_subcommands(command),
         "user" => user::UserVerb::augment_subcommands(command),
+        "role" => role::RoleVerb::augment_subcommands(command),
+        "tenant" => tenant::TenantVerb::augment_subcommands(command),
+        "whoami" => role::PlainArgs::augment_args(command),
         "token" => token::TokenVerb::augment_subcommands(command),
         "quota" => quota::QuotaVerb::augment_subcommands(command),
         "partition" => partition::PartitionVerb::augment_subcommands(command),

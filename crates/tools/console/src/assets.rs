@@ -65,6 +65,7 @@ assets! {
     "pages/schemas.js": SCRIPT,
     "pages/share.js": SCRIPT,
     "pages/tables.js": SCRIPT,
+    "pages/teams.js": SCRIPT,
     "pages/topics.js": SCRIPT,
     "pages/transactions.js": SCRIPT,
     "pages/mirrors.js": SCRIPT,

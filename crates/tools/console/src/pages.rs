@@ -23,6 +23,7 @@ pub(crate) mod share_groups;
 pub(crate) mod skew;
 pub(crate) mod tables;
 pub(crate) mod tail;
+pub(crate) mod teams;
 pub(crate) mod topics;
 pub(crate) mod transactions;
 pub(crate) mod users;

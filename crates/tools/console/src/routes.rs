@@ -22,8 +22,8 @@ use crate::memory::{Memory, Purpose, READING_BYTES, TAIL_BYTES};
 use crate::options::Options;
 use crate::pages::{
     acls, brokers, charts, create, groups, hot_keys, log_dirs, message, messages, mirrors, overview, produce,
-    quorum, quotas, resend, reset, schemas, search, share_groups, skew, tables, tail, topics, transactions,
-    users,
+    quorum, quotas, resend, reset, schemas, search, share_groups, skew, tables, tail, teams, topics,
+    transactions, users,
 };
 use crate::parameters::{Parameters, segments};
 use crate::password::Password;
@@ -231,6 +231,7 @@ impl Console {
             ["mirrors"] => mirrors::page(user).await,
             ["transactions"] => transactions::page(user).await,
             ["acls"] => acls::page(user).await,
+            ["teams"] => teams::page(user).await,
             ["users"] => users::page(user).await,
             ["log-dirs"] => log_dirs::page(user).await,
             ["quorum"] => quorum::page(user).await,

@@ -1,6 +1,7 @@
 //! Mirrors between clusters that authenticate and authorize.
 
 use tests::certificates::Certificates;
+use tests::wait::until;
 
 use super::{Side, start};
 
@@ -62,7 +63,7 @@ fn credentials_stay_secret_and_only_copied_acls_are_deleted() {
     east.says(&as_admin("acl delete --principal User:alice --yes"));
     // A changed definition is synced at once.
     west.says(&as_admin("mirror set m sync.ms=200"));
-    tests::wait::until("the copied ACL is deleted", || !west.says(&as_admin("acl list")).contains("alice"));
+    until("the copied ACL is deleted", || !west.says(&as_admin("acl list")).contains("alice"));
     assert!(west.says(&as_admin("acl list")).contains("bob"));
 
     let shown =
@@ -178,4 +179,33 @@ fn copied_acls_open_only_mirrored_topics_until_those_are_promoted() {
     west.revoke("revoked");
     assert!(!west.allows("revoked"));
     west.says("mirror verify m");
+}
+
+#[test]
+fn roles_and_tenants_follow_the_topics_and_never_block_a_mirror() {
+    let ((_source, east), (_target, west)) = (start(&AUTHORIZED), start(&AUTHORIZED));
+    east.says("topic create pay.a -n 2");
+    east.says("role add team User:alice User:bob");
+    east.says("tenant create payments --prefix pay. --owner Role:team --rule partitions=1 --rule retention.ms=1h..30d");
+    east.says("tenant create shop --prefix shop. --owner User:carol");
+    east.says("tenant set default --rule replicas=1");
+    west.says("tenant set default --rule partitions.total=0");
+    east.write("pay.a", "mirrored\n");
+    west.mirror(&east, "topics=pay.*");
+    west.await_state("pay.a", "mirroring");
+    west.await_output("tenant list -o name", "default\npayments\n");
+    west.says("acl check --principal User:alice --operation Write --resource topic:pay.b");
+    assert!(west.says("tenant describe default").contains("partitions.total=0"));
+    west.refuses("topic create pay.b -n 2", "tenant payments allows partitions of 1, not 2");
+
+    // The failback saves the unmirrored record in a topic with unlimited retention.
+    west.await_output("consume pay.a", "mirrored\n");
+    west.says("mirror failover m --yes");
+    east.write("pay.a", "unmirrored\n");
+    west.says("role remove team User:bob");
+    east.mirror(&west, "topics=pay.* --failback --yes");
+    east.await_state("pay.a", "mirroring");
+    east.await_output("consume pay.a.unmirrored", "unmirrored\n");
+    until("the removal is copied", || !east.says("role list").contains("bob"));
+    assert_eq!(east.says("tenant list -o name"), "default\npayments\nshop\n");
 }

@@ -12,7 +12,7 @@ use protocol::messages::create_acls::{
     AclCreation, AclCreationResult, CreateAclsRequest, CreateAclsResponse,
 };
 use protocol::records::metadata::access_control_entry_record::AccessControlEntryRecord;
-use security::acl::{CLUSTER_NAME, ResourceType};
+use security::acl::{CLUSTER_NAME, Operation, ResourceType};
 
 pub(super) const VERSIONS: RangeInclusive<i16> = 1..=3;
 
@@ -44,7 +44,16 @@ async fn create(context: RequestContext, creations: Vec<AclCreation>) -> CreateA
     let checked: Vec<Result<(), ApiError>> = creations.iter().map(check).collect();
     let wanted = creations.iter().zip(&checked).filter(|(_, checked)| checked.is_ok());
     let wanted: Vec<AccessControlEntryRecord> = wanted.map(|(creation, _)| record(creation)).collect();
-    let mut created = context.node.controller.create_acls(&wanted).await.into_iter();
+    let owner = (!context.may_on_cluster(Operation::Alter)).then_some(&*context.principal);
+    let created = context.node.controller.create_acls(&wanted, owner).await;
+    if created
+        .iter()
+        .any(|result| result.as_ref().is_err_and(|error| error.code == ErrorCode::ClusterAuthorizationFailed))
+    {
+        // Logs and audits the denial.
+        let _ = context.may(ResourceType::Cluster, CLUSTER_NAME);
+    }
+    let mut created = created.into_iter();
     let missing = || Err(ErrorCode::UnknownServerError.into());
     let results =
         checked.into_iter().map(|checked| checked.and_then(|()| created.next().unwrap_or_else(missing)));

@@ -1,6 +1,6 @@
 //! CreateDelegationToken, versions 1 to 3 (KIP-48). Version 3 (KIP-373) adds tokens for other owners.
 //!
-//! A client that is unauthenticated, or authenticated with a token, gets
+//! A client that is unauthenticated, authenticated with a token, or subject to a deny through a group, gets
 //! DELEGATION_TOKEN_REQUEST_NOT_ALLOWED.
 
 use std::ops::RangeInclusive;
@@ -67,7 +67,7 @@ fn response_for(wanted: &NewDelegationToken, version: i16) -> CreateDelegationTo
 
 /// The checks that Kafka's brokers make before they call the controller.
 fn check(context: &RequestContext, wanted: &NewDelegationToken) -> Result<(), ApiError> {
-    if !may_use_tokens(context) {
+    if !may_use_tokens(context) || would_escape_a_deny(context) {
         return Err(ErrorCode::DelegationTokenRequestNotAllowed.into());
     }
     if wanted.owner != wanted.requester && !context.may(ResourceType::User, &wanted.owner.to_string()) {
@@ -77,6 +77,13 @@ fn check(context: &RequestContext, wanted: &NewDelegationToken) -> Result<(), Ap
         return Err(ErrorCode::InvalidPrincipalType.into());
     }
     Ok(())
+}
+
+/// A delegation token has no groups, so it would not be subject to a deny for one.
+fn would_escape_a_deny(context: &RequestContext) -> bool {
+    let (client, image) = (&context.principal, context.node.image());
+    let is_bound = context.authorization.as_ref().is_some_and(|it| !it.authorizer.is_super_user(client));
+    is_bound && !client.groups.is_empty() && image.acls().deny_through_group(client).is_some()
 }
 
 async fn create(

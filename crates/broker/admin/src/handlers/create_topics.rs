@@ -15,6 +15,7 @@ use std::ops::RangeInclusive;
 use std::sync::Arc;
 
 use config::describe_topic;
+use controller::TenantRules;
 use controller::{CreatedTopic, NewTopic};
 use metadata::ConfigImage;
 use model::{ApiError, BrokerId, ErrorCode, clamp};
@@ -30,6 +31,7 @@ use security::acl::{Operation, ResourceType};
 
 use super::config_permissions::check_export;
 use super::mutation_quota::MutationQuota;
+use crate::config_rules::KeyRules;
 
 pub(super) const VERSIONS: RangeInclusive<i16> = 2..=7;
 const STRICT_QUOTA_SINCE: i16 = 6;
@@ -200,8 +202,14 @@ fn answer(
 /// Returns the configuration that the topic has, or would have.
 fn configs(context: &RequestContext, topic: &CreatableTopic) -> Vec<CreatableTopicConfigs> {
     let node = &context.node;
-    let dynamic = node.image().dynamic_broker_configs(node.node_id);
-    let overrides = overrides(topic);
+    let (image, rules) = (node.image(), KeyRules::of(node));
+    let dynamic = image.dynamic_broker_configs(node.node_id);
+    let mut overrides = overrides(topic);
+    for (name, value) in TenantRules::new(&image, &rules).defaults(&topic.name) {
+        if overrides.get(name).is_none() {
+            overrides.set(name, Some(value));
+        }
+    }
     let described = describe_topic(&node.config, &dynamic, &overrides).into_iter();
     described
         .map(|config| CreatableTopicConfigs {

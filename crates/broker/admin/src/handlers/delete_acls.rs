@@ -14,7 +14,7 @@ use protocol::Decoder;
 use protocol::messages::delete_acls::{
     DeleteAclsFilter, DeleteAclsFilterResult, DeleteAclsMatchingAcl, DeleteAclsRequest, DeleteAclsResponse,
 };
-use security::acl::{Acl, AclFilter, UnknownFilter};
+use security::acl::{Acl, AclFilter, Operation, UnknownFilter};
 
 pub(super) const VERSIONS: RangeInclusive<i16> = 1..=3;
 
@@ -38,7 +38,8 @@ pub(super) fn handle(context: RequestContext, input: Decoder) -> protocol::wire:
     }
     Ok(context.clone().reply_later(async move {
         let filters: Vec<_> = request.filters.iter().map(filter).collect();
-        response(&context, context.node.controller.delete_acls(&filters).await)
+        let owner = (!context.may_on_cluster(Operation::Alter)).then_some(&*context.principal);
+        response(&context, context.node.controller.delete_acls(&filters, owner).await)
     }))
 }
 

@@ -14,7 +14,7 @@ use protocol::messages::describe_acls::{
     AclDescription, DescribeAclsRequest, DescribeAclsResource, DescribeAclsResponse,
 };
 use protocol::tags;
-use security::acl::{Acl, AclFilter};
+use security::acl::{Acl, AclFilter, Operation};
 
 pub(super) const VERSIONS: RangeInclusive<i16> = 1..=3;
 
@@ -37,12 +37,31 @@ pub(super) fn handle(context: &RequestContext, input: Decoder) -> protocol::wire
         }));
     };
     let image = context.node.image();
+    // The gate also admits the owners of tenants. Their list is partial, so it cannot answer `ottla acl check`.
+    let owned: Option<Vec<_>> = (!context.may_on_cluster(Operation::Describe))
+        .then(|| image.tenants_owned_by(&context.principal).collect());
+    if owned
+        .as_ref()
+        .is_some_and(|owned| owned.is_empty() || request.unknown_tags.has(tags::AUTHORIZER_SETTINGS))
+    {
+        return Ok(context.reply(&DescribeAclsResponse {
+            error_code: ErrorCode::ClusterAuthorizationFailed.code(),
+            error_message: Some("This needs all ACLs, and so Describe on the cluster.".into()),
+            ..DescribeAclsResponse::default()
+        }));
+    }
+    let is_visible = |acl: &&Acl| {
+        owned
+            .as_ref()
+            .is_none_or(|owned| owned.iter().any(|it| it.contains(acl.resource_type, &acl.resource_name)))
+    };
     // A filter with an unknown code matches nothing.
     let found = filter(&request).ok().into_iter().flat_map(|filter| {
         let matching = image.acls().iter().filter(move |(_, acl)| filter.matches(acl));
         matching.map(|(_, acl)| &**acl)
     });
-    let mut response = DescribeAclsResponse { resources: resources(found), ..Default::default() };
+    let mut response =
+        DescribeAclsResponse { resources: resources(found.filter(is_visible)), ..Default::default() };
     if request.unknown_tags.has(tags::AUTHORIZER_SETTINGS) {
         let authorizer = &authorization.authorizer;
         let settings = (authorizer.allows_everyone_without_acl(), authorizer.super_users().into());

@@ -114,7 +114,7 @@ impl Verifier {
         }
         let owner = self.state.token(token).map_err(|fault| failure(Refusal::Token(fault)))?;
         let proof = Proof::Token(owner.ends_s.min(now_s() + TOKEN_CACHED_S));
-        Ok(Login { principal: Arc::new(Principal::user(&owner.user)), proof })
+        Ok(Login { principal: Arc::new(owner.principal()), proof })
     }
 
     /// Tries every mechanism that has passwords, so that the time to fail does not reveal whether the user exists.

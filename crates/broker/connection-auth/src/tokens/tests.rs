@@ -38,6 +38,8 @@ fn token(name: &str) -> &'static str {
 
 fn rules() -> TokenRules {
     TokenRules {
+        groups_claim: None,
+        name_prefix: String::new(),
         audiences: vec!["kafka".to_owned()],
         issuer: Some("issuer".to_owned()),
         user_claim: "sub".to_owned(),

@@ -72,6 +72,13 @@ impl Draft<'_> {
                         ..AccessControlEntryRecord::default()
                     });
                 }
+                (Object::RoleMember { role, member }, content) => {
+                    self.edits.members.push((role.clone(), member.clone(), content.is_some()));
+                }
+                (Object::Tenant { name, .. }, None) => self.edits.tenants.push((name.clone(), None)),
+                (Object::Tenant { name, .. }, Some(content)) => {
+                    self.edits.tenants.extend(tenant(content).map(|it| (name.clone(), Some(it))));
+                }
                 (Object::Quota { entity, key }, content) => {
                     let entity = entity
                         .iter()
@@ -97,6 +104,11 @@ impl Draft<'_> {
             is_ip_known: true,
         }));
     }
+}
+
+fn tenant(content: &Content) -> Option<tenancy::Tenant> {
+    let Content::Setting(json) = content else { return None };
+    serde_json::from_str(json).ok()
 }
 
 fn user(name: &str, mechanism: i8, content: Option<&Content>) -> MetadataRecord {

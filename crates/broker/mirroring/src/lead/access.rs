@@ -3,13 +3,13 @@
 use std::collections::BTreeSet;
 
 use client::admin::configs::{self, Details, ResourceKind};
-use client::admin::{acls, mirrors, quotas};
+use client::admin::{acls, governance, mirrors, quotas};
 use client::{ClientError, Cluster, Target, Topics};
 use metadata::{ConfigResource, ConfigResourceKind, MetadataImage};
 use model::ErrorCode;
 use protocol::mirroring::operation;
 
-use crate::objects::{Content, KINDS, Local, Object, Objects, Relation};
+use crate::objects::{Content, KINDS, Local, Object, Objects, Relation, of_member, of_tenant};
 use crate::ownership::Ownership;
 use crate::running::{Definition, Running};
 use crate::settings::Kind;
@@ -53,6 +53,12 @@ pub(crate) async fn list(client: &Cluster, kind: Kind) -> Result<Option<Objects>
                 };
                 (object, Content::Acl)
             }));
+            // This also fails for the owner of a tenant, whose list of ACLs is partial.
+            let overview = governance::all(client).await?;
+            for (role, members) in overview.roles {
+                objects.extend(members.into_iter().map(|member| of_member(&role, member)));
+            }
+            objects.extend(overview.tenants.iter().map(|report| of_tenant(&report.tenant)));
         }
         Kind::Quotas => {
             for entry in quotas::describe(client).await? {
@@ -158,6 +164,16 @@ impl Reading {
                     continue;
                 }
             };
+            // Without the members of a role, a deny for it would have no effect here.
+            if objects
+                .keys()
+                .any(|object| matches!(object, Object::RoleMember { .. } | Object::Tenant { .. }))
+                && let Err(error) = image.check_brokers_have(protocol::FeatureLevel::GOVERNANCE)
+            {
+                problems
+                    .push(format!("ACLs are not copied, because the source has roles or tenants: {error}"));
+                continue;
+            }
             let oversized = objects.extract_if(.., |object, _| object.key().len() > KEY_BYTES_MAX).count();
             problems.extend((oversized > 0).then(|| {
                 format!("{oversized} access rules or group settings have names of over {KEY_BYTES_MAX} bytes, and are not copied")

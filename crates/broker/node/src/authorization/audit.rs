@@ -60,6 +60,8 @@ pub enum Reason {
     OtherPermission,
     /// The owner, requester and renewers of a delegation token need no ACL for it.
     OwnToken,
+    /// The owner of a tenant needs no ACL to manage the ACLs inside it.
+    TenantOwner,
     /// Authentication method that the client used; `Refused` has the reason for a failure.
     Login(&'static str),
     Refused(Refusal),
@@ -158,6 +160,7 @@ impl fmt::Display for Reason {
             Self::Rule(rule) => f.write_str(&describe(rule)),
             Self::OtherPermission => f.write_str("implied by another permission"),
             Self::OwnToken => f.write_str("the token's owner, requester or renewer"),
+            Self::TenantOwner => f.write_str("an owner of the tenant"),
             Self::Login(how) => f.write_str(how),
             Self::Refused(refusal) => refusal.fmt(f),
         }

@@ -97,6 +97,14 @@ const TABLES_PERMISSIONS: &[Permission] = &[
     permission(Operation::ClusterAction, ResourceType::Cluster, Refused).when("between nodes"),
 ];
 
+/// The permissions of Ottla's private Governance API.
+const GOVERNANCE_PERMISSIONS: &[Permission] = &[
+    permission(Operation::Alter, ResourceType::Cluster, Refused).when("for a change"),
+    permission(Operation::Describe, ResourceType::Cluster, Hidden)
+        .when("for the roles and tenants of others"),
+    permission(Operation::Describe, ResourceType::Topic, Hidden),
+];
+
 macro_rules! table {
     ($($($api:ident)|+ => [$($operation:ident $type:ident $on_denial:ident $($condition:literal)?),*];)*) => {
         /// Returns the permissions that the API requires on a broker listener, or on a controller listener if
@@ -109,6 +117,7 @@ macro_rules! table {
                 ApiId::Balancing => BALANCING_PERMISSIONS,
                 ApiId::Mirroring => MIRRORING_PERMISSIONS,
                 ApiId::Tables => TABLES_PERMISSIONS,
+                ApiId::Governance => GOVERNANCE_PERMISSIONS,
                 $(ApiId::Kafka($(ApiKey::$api)|+) => const { &[$(
                     permission(Operation::$operation, ResourceType::$type, $on_denial)$(.when($condition))?
                 ),*] },)*

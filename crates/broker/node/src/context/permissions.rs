@@ -6,9 +6,11 @@
 use std::sync::Arc;
 
 use coordinator::group::VisibleTopics;
+use metadata::MetadataImage;
 use model::{ApiError, ErrorCode};
+use protocol::ApiKey;
 use security::Principal;
-use security::acl::{AccessRequest, AclIndex, CLUSTER_NAME, Decision, Operation, ResourceType};
+use security::acl::{AccessRequest, AclIndex, CLUSTER_NAME, Decision, Operation, ResourceType, Rule};
 
 use super::RequestContext;
 use crate::authorization::audit::{Event, Reason};
@@ -94,6 +96,22 @@ impl RequestContext {
     #[must_use]
     pub fn may_on_cluster(&self, operation: Operation) -> bool {
         self.may_quietly(operation, ResourceType::Cluster, CLUSTER_NAME)
+    }
+
+    /// Returns whether this is a request about ACLs, and the client may make it for the tenants that it owns. `operation` is the one on
+    /// the cluster that the request otherwise needs. An ACL that denies it also binds an owner.
+    #[must_use]
+    pub fn may_as_tenant_owner(&self, image: &MetadataImage, operation: Operation) -> bool {
+        let is_about_acls = matches!(
+            self.api_key.kafka(),
+            Some(ApiKey::DescribeAcls | ApiKey::CreateAcls | ApiKey::DeleteAcls)
+        );
+        let Some(authorization) = self.authorization.as_ref().filter(|_| is_about_acls) else { return false };
+        let question = self.question(operation, ResourceType::Cluster, CLUSTER_NAME);
+        matches!(
+            authorization.authorizer.authorize(image.acls(), &question),
+            Decision { is_allowed: false, rule: Rule::NoneMatches | Rule::NoAcl }
+        ) && image.tenants_owned_by(&self.principal).next().is_some()
     }
 
     /// Returns whether the client may write to at least one topic.

@@ -6,6 +6,7 @@ use std::time::Duration;
 use model::{ErrorCode, Offset, Uuid};
 use node::api::{Api, ApiId};
 use protocol::schema_registry::{ForwardedUser, SchemaRegistryRequest, SchemaRegistryResponse, VERSION};
+use protocol::tags;
 use schema_store::{Call, Error, Permissions as _, Resource, Response};
 use security::Principal;
 use security::acl::Operation;
@@ -73,8 +74,14 @@ impl Registry {
         peer: &Caller,
     ) -> Result<Written, Failure> {
         let address = user.address.parse();
+        let groups = user.unknown_tags.read(tags::GROUPS);
+        let principal =
+            Principal::new(&user.principal_type, &user.principal_name).with_encoded_groups(groups.as_deref());
         let caller = Caller {
-            principal: Arc::new(Principal::new(&user.principal_type, &user.principal_name)),
+            principal: Arc::new(
+                principal
+                    .ok_or_else(|| Failure::Permanent(Error::new(400, "the user's groups are malformed")))?,
+            ),
             address: address.map_err(|_| {
                 Failure::Permanent(Error::new(400, "the user's address is not an IP address"))
             })?,
@@ -100,7 +107,7 @@ impl Registry {
 /// Returns the request that has the leader make a user's change.
 pub(super) fn forwarded(request: Request<'_>, caller: &Caller) -> SchemaRegistryRequest {
     let client_id = &caller.client_id[..caller.client_id.floor_char_boundary(CLIENT_ID_BYTES_MAX)];
-    let user = ForwardedUser {
+    let mut user = ForwardedUser {
         principal_type: (&*caller.principal.kind).into(),
         principal_name: (&*caller.principal.name).into(),
         address: caller.address.to_string().as_str().into(),
@@ -108,6 +115,9 @@ pub(super) fn forwarded(request: Request<'_>, caller: &Caller) -> SchemaRegistry
         listener: (&*caller.listener).into(),
         ..ForwardedUser::default()
     };
+    if let Some(groups) = caller.principal.encode_groups() {
+        user.unknown_tags.set(tags::GROUPS, &groups);
+    }
     SchemaRegistryRequest {
         method: request.method.into(),
         target: request.target.into(),

@@ -178,6 +178,8 @@ impl Item {
         let (reason, error) = match outcome {
             Outcome::Applied => (reason.unwrap_or(Reason::OtherPermission), None),
             Outcome::Uncertain(error) => (reason?, Some(error)),
+            // The handler has recorded the denial if an owner's ACL was outside its tenants.
+            Outcome::Rejected if reason == Some(Reason::TenantOwner) => return None,
             Outcome::Rejected => {
                 context.audit.as_ref().filter(|_| context.audits_outcome)?.note(&event(reason?));
                 return None;
@@ -199,6 +201,9 @@ fn reason_to_allow(context: &RequestContext, image: &MetadataImage, target: &Tar
     context.reason_to_allow(image.acls(), *operation, (*resource_type, name)).or_else(|| {
         match (operation, resource_type) {
             (Operation::Create | Operation::Delete, ResourceType::Topic) => on_cluster(*operation),
+            (_, ResourceType::Cluster) if context.may_as_tenant_owner(image, *operation) => {
+                Some(Reason::TenantOwner)
+            }
             _ => None,
         }
     })

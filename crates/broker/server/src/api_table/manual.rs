@@ -18,6 +18,7 @@ fn table() -> String {
         let name = match api {
             ApiId::SchemaRegistry => "Schema registry calls",
             ApiId::Balancing => "Maintenance, decommission and self-balancing",
+            ApiId::Governance => "Roles and tenants",
             _ => api.name(),
         };
         match rows.iter_mut().find(|(_, known)| *known == permissions(api)) {

@@ -8,7 +8,7 @@ use bytes::Bytes;
 use console::AccessControl;
 use network::peer::Introducer;
 use node::Node;
-use security::acl::{Acl, WILDCARD};
+use security::acl::{Acl, AclIndex, WILDCARD};
 use security::scram::ScramMechanism;
 use security::{Mechanism, Principal};
 
@@ -31,8 +31,8 @@ impl BrokerAccess {
     }
 }
 
-fn applies_to(acl: &Acl, principal: &Principal) -> bool {
-    acl.principal == *principal || *acl.principal.name == *WILDCARD
+fn applies_to(acls: &AclIndex, acl: &Acl, principal: &Principal) -> bool {
+    *acl.principal.name == *WILDCARD || acls.roles.is_or_belongs_to(principal, &acl.principal)
 }
 
 impl AccessControl for BrokerAccess {
@@ -55,15 +55,15 @@ impl AccessControl for BrokerAccess {
         let is_open =
             self.node.authorization.as_ref().is_some_and(|it| it.authorizer.allows_everyone_without_acl());
         let image = self.node.image();
-        let acls = image.acls().iter().filter(|(_, acl)| is_open || applies_to(acl, principal));
+        let acls = image.acls().iter().filter(|(_, acl)| is_open || applies_to(image.acls(), acl, principal));
         acls.fold(0, |version, (id, _)| version ^ self.hasher.hash_one(id))
     }
 
     fn depends_on_address(&self, principal: &Principal) -> bool {
-        let has_host = |acl: &Acl| acl.host.as_str() != WILDCARD && applies_to(acl, principal);
+        let image = self.node.image();
+        let has_host = |acl: &Acl| acl.host.as_str() != WILDCARD && applies_to(image.acls(), acl, principal);
         self.node.connections.bars_any_address()
-            || (self.is_subject_to_acls(principal)
-                && self.node.image().acls().iter().any(|(_, acl)| has_host(acl)))
+            || (self.is_subject_to_acls(principal) && image.acls().iter().any(|(_, acl)| has_host(acl)))
     }
 
     fn is_barred(&self, address: IpAddr) -> bool {
@@ -96,6 +96,9 @@ impl Introducer for BrowserIntroducer {
 
     /// Brokers of an older release ignore tickets. They stay usable while the address decides nothing.
     fn is_required(&self) -> bool {
+        // The user's groups can have changed since the session began.
+        let is_of_members = |acl: &Acl| acl.host.as_str() != WILDCARD && acl.principal.has_members();
         self.access.depends_on_address(&self.principal)
+            || self.access.node.image().acls().iter().any(|(_, acl)| is_of_members(acl))
     }
 }

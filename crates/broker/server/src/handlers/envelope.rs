@@ -23,7 +23,6 @@ use security::Principal;
 use super::Context;
 
 pub(super) const VERSIONS: RangeInclusive<i16> = 0..=0;
-const PRINCIPAL_VERSION: [u8; 2] = [0, 0];
 
 pub(super) fn handle(context: Context, input: Decoder) -> protocol::wire::Result<Reply> {
     context.answer_later(input, open)
@@ -41,9 +40,10 @@ async fn open(context: Context, request: EnvelopeRequest) -> EnvelopeResponse {
     };
     let prefix = RequestPrefix::peek(&request.request_data);
     let api_key = prefix.and_then(|prefix| ApiId::from_code(prefix.api_key));
-    // The handler of Balancing forwards its requests itself.
-    let is_forwarded =
-        api_key.is_some_and(|key| key == ApiId::Balancing || context.service.is_forwarded(key));
+    // The handlers of Balancing and Governance forward their requests themselves.
+    let is_forwarded = api_key.is_some_and(|key| {
+        matches!(key, ApiId::Balancing | ApiId::Governance) || context.service.is_forwarded(key)
+    });
     let Some(host) = address(&request.client_host_address).filter(|_| is_forwarded) else {
         return refused(ErrorCode::InvalidRequest);
     };
@@ -61,11 +61,12 @@ async fn open(context: Context, request: EnvelopeRequest) -> EnvelopeResponse {
 }
 
 fn principal(bytes: Option<&Bytes>) -> Option<Principal> {
-    let data =
-        bytes?.strip_prefix(&PRINCIPAL_VERSION).map(|rest| bytes.map(|bytes| bytes.slice_ref(rest)))??;
-    let data = DefaultPrincipalData::from_bytes(data, 0).ok()?;
+    let bytes = bytes?;
+    let [0, 0 | 1, rest @ ..] = &bytes[..] else { return None };
+    let data = DefaultPrincipalData::from_bytes(bytes.slice_ref(rest), 0).ok()?;
     let token_authenticated = data.token_authenticated;
-    Some(Principal { token_authenticated, ..Principal::new(&data.type_, &data.name) })
+    let principal = Principal { token_authenticated, ..Principal::new(&data.type_, &data.name) };
+    principal.with_encoded_groups(data.unknown_tags.read(tags::GROUPS).as_deref())
 }
 
 fn address(bytes: &[u8]) -> Option<IpAddr> {
@@ -86,5 +87,8 @@ mod tests {
         assert!(principal(principal_data(&by_token).as_ref()).unwrap().token_authenticated);
         assert_eq!(principal(Some(&Bytes::from_static(&[0, 1, 0]))), None);
         assert_eq!(principal(None), None);
+        let member = Principal::user("a").with_groups(&["/b", "\""]);
+        let data = principal_data(&member).unwrap();
+        assert_eq!((&data[..2], principal(Some(&data)).unwrap().groups), (&[0, 1][..], member.groups));
     }
 }

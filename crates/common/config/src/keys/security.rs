@@ -180,6 +180,13 @@ config_keys! {
     /// Token claim that holds the principal.
     SASL_OAUTHBEARER_SUB_CLAIM_NAME = "sasl.oauthbearer.sub.claim.name",
         string().default("sub").low();
+    /// Token claim that lists the user's groups, which ACLs name as Group:NAME. A claim's name, or a JSON pointer such as
+    /// /realm_access/roles.
+    OTTLA_OAUTH_GROUPS_CLAIM = "ottla.oauth.groups.claim", string().medium();
+    /// A synonym of ottla.oauth.groups.claim.
+    CONFLUENT_OAUTH_GROUPS_CLAIM_NAME = "confluent.oauth.groups.claim.name", string().low();
+    /// Text that is put before the names of a token's user and groups, so that those of two identity providers differ.
+    OTTLA_OAUTH_NAME_PREFIX = "ottla.oauth.name.prefix", string().low();
     /// URL from which this broker requests its token.
     SASL_OAUTHBEARER_TOKEN_ENDPOINT_URL = "sasl.oauthbearer.token.endpoint.url",
         string().medium().no_effect();

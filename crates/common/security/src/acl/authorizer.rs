@@ -1,6 +1,6 @@
 //! Authorization decisions, and the rule that led to each.
 
-use std::collections::HashSet;
+use std::collections::{BTreeSet, HashSet};
 use std::sync::{Arc, LazyLock};
 
 use super::{Acl, AclIndex, Operation, PatternType, Permission, ResourceType, WILDCARD};
@@ -10,13 +10,21 @@ use crate::Principal;
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Authorizer {
     super_users: HashSet<Principal>,
+    /// The groups among `super_users`.
+    super_groups: Vec<Principal>,
     allows_everyone_without_acl: bool,
 }
 
-/// `super.users` is not a list of principals.
+/// `super.users` is invalid.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("expected a string in format principalType:principalName but got {0}")]
-pub struct AuthorizerError(String);
+pub enum AuthorizerError {
+    #[error("expected a string in format principalType:principalName but got {0}")]
+    NoPrincipal(String),
+    #[error("{0} is a role, but controllers apply this setting before they have loaded the roles")]
+    Role(String),
+    #[error("Group:* is not a wildcard")]
+    Wildcard,
+}
 
 /// An access to authorize: a principal's operation on a resource.
 #[derive(Clone, Copy, Debug)]
@@ -53,16 +61,26 @@ impl Authorizer {
     /// Creates an authorizer. `super_users` is a semicolon-separated list of principals, as in `super.users`.
     ///
     /// # Errors
-    /// When a principal lacks its type prefix.
+    /// A principal lacks its type prefix, or is a role or `Group:*`.
     pub fn new(super_users: &str, allows_everyone_without_acl: bool) -> Result<Self, AuthorizerError> {
         let named = super_users.split(';').map(str::trim).filter(|name| !name.is_empty());
-        let parsed = named.map(|name| name.parse().map_err(|_| AuthorizerError(name.to_owned())));
-        Ok(Self { super_users: parsed.collect::<Result<_, _>>()?, allows_everyone_without_acl })
+        let parsed = named.map(|name| match name.parse::<Principal>() {
+            Err(_) => Err(AuthorizerError::NoPrincipal(name.to_owned())),
+            Ok(role) if *role.kind == *Principal::ROLE => Err(AuthorizerError::Role(name.to_owned())),
+            Ok(group) if group.is_false_wildcard() => Err(AuthorizerError::Wildcard),
+            Ok(principal) => Ok(principal),
+        });
+        let super_users: HashSet<Principal> = parsed.collect::<Result<_, _>>()?;
+        let mut super_groups: Vec<Principal> =
+            super_users.iter().filter(|named| named.has_members()).cloned().collect();
+        super_groups.sort_unstable();
+        Ok(Self { super_users, super_groups, allows_everyone_without_acl })
     }
 
     #[must_use]
     pub fn is_super_user(&self, principal: &Principal) -> bool {
         self.super_users.contains(principal)
+            || self.super_groups.iter().any(|group| principal.is_member_of(group))
     }
 
     /// Returns the super users in the format of `super.users`, sorted alphabetically.
@@ -94,6 +112,20 @@ impl Authorizer {
             }
             allowing = allowing.or(Some(acl));
         }
+        let mut denying = None;
+        acls.visit_memberships(
+            question.principal,
+            (question.resource_type, question.resource_name),
+            &mut |entries| {
+                for acl in entries.iter().filter(|acl| question.matches_access(acl)) {
+                    let first = if acl.permission == Permission::Deny { &mut denying } else { &mut allowing };
+                    first.get_or_insert(acl);
+                }
+            },
+        );
+        if let Some(acl) = denying {
+            return Decision { is_allowed: false, rule: Rule::Acl(Arc::clone(acl)) };
+        }
         if let Some(acl) = allowing {
             return Decision { is_allowed: true, rule: Rule::Acl(Arc::clone(acl)) };
         }
@@ -120,9 +152,9 @@ impl Authorizer {
             return true;
         }
         let (mut allowed, mut denied) = (Names::default(), Names::default());
-        let patterns =
-            [principal, &WILDCARD_PRINCIPAL].map(|principal| acls.patterns(principal, resource_type));
-        for patterns in patterns.into_iter().flatten() {
+        let roles: BTreeSet<&Principal> = acls.roles.of(principal).collect();
+        let principals = [principal, &WILDCARD_PRINCIPAL].into_iter().chain(&*principal.groups).chain(roles);
+        for patterns in principals.filter_map(|principal| acls.patterns(principal, resource_type)) {
             let all = patterns.literal().chain(patterns.prefixed()).flat_map(|(_, entries)| &**entries);
             for acl in all.filter(|acl| acl.host.matches(host)) {
                 if acl.operation != operation && acl.operation != Operation::All {

@@ -2,18 +2,20 @@
 //!
 //! ```text
 //! resource type ─▶ principal ─▶ name pattern ─▶ operations, hosts, allow or deny
+//!           ├────▶ name pattern ─▶ group or role ─▶ the same, for a client with many groups
 //!           └────▶ name pattern ─▶ number of ACLs, over all principals
 //! ```
 //!
 //! The index is a persistent data structure, so cloning it is cheap. The metadata image holds one.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use model::Uuid;
 use rpds::{HashTrieMapSync, RedBlackTreeMapSync};
 
 use super::patterns::Patterns;
-use super::{Acl, AclFilter, ResourceType};
+use super::{Acl, AclFilter, Permission, ResourceType, Roles};
 use crate::Principal;
 
 /// The ACLs of one principal and one pattern, usually only a few.
@@ -25,18 +27,22 @@ pub struct AclIndex {
     /// Number of ids under which each ACL is stored.
     copies: HashTrieMapSync<Arc<Acl>, usize>,
     by_type: [OfType; ResourceType::ALL.len()],
+    /// The members of the roles that ACLs can name.
+    pub roles: Roles,
 }
 
 #[derive(Clone, Debug, Default)]
 struct OfType {
     by_principal: HashTrieMapSync<Principal, Patterns<Entries>>,
+    /// Only the ACLs of groups and roles.
+    by_pattern: Patterns<RedBlackTreeMapSync<Principal, Entries>>,
     counts: Patterns<usize>,
 }
 
-/// Compares only `by_id`, because the other fields are derived from it.
+/// Ignores the fields that are derived from `by_id`.
 impl PartialEq for AclIndex {
     fn eq(&self, other: &Self) -> bool {
-        self.by_id == other.by_id
+        self.by_id == other.by_id && self.roles == other.roles
     }
 }
 
@@ -46,6 +52,26 @@ impl OfType {
         let patterns = self.by_principal.get(principal).cloned().unwrap_or_default();
         self.by_principal.remove_mut(principal);
         patterns
+    }
+
+    /// Adds an ACL of a group or role to `by_pattern`, or removes it.
+    fn index_by_pattern(&mut self, acl: &Arc<Acl>, is_added: bool) {
+        if !acl.principal.has_members() {
+            return;
+        }
+        self.by_pattern.change(acl.pattern_type, &acl.resource_name, |by_principal| {
+            let mut entries = by_principal.get(&acl.principal).cloned().unwrap_or_default();
+            by_principal.remove_mut(&acl.principal);
+            if is_added {
+                Arc::make_mut(&mut entries).push(Arc::clone(acl));
+            } else {
+                Arc::make_mut(&mut entries).retain(|entry| !Arc::ptr_eq(entry, acl));
+            }
+            if !entries.is_empty() {
+                by_principal.insert_mut(acl.principal.clone(), entries);
+            }
+            !by_principal.is_empty()
+        });
     }
 }
 
@@ -61,6 +87,7 @@ impl AclIndex {
             true
         });
         of_type.by_principal.insert_mut(acl.principal.clone(), patterns);
+        of_type.index_by_pattern(&acl, true);
         of_type.counts.change(acl.pattern_type, &acl.resource_name, |count| {
             *count += 1;
             true
@@ -86,6 +113,7 @@ impl AclIndex {
         if !patterns.is_empty() {
             of_type.by_principal.insert_mut(acl.principal.clone(), patterns);
         }
+        of_type.index_by_pattern(&acl, false);
         of_type.counts.change(acl.pattern_type, &acl.resource_name, |count| {
             *count -= 1;
             *count > 0
@@ -135,8 +163,48 @@ impl AclIndex {
         patterns.into_iter().flat_map(move |patterns| patterns.of(name)).flat_map(|entries| entries.iter())
     }
 
+    /// Calls `visit` with the ACLs that apply to a resource and name one of the client's groups or roles.
+    pub(super) fn visit_memberships<'a>(
+        &'a self,
+        client: &Principal,
+        (resource_type, name): (ResourceType, &'a str),
+        visit: &mut dyn FnMut(&'a [Arc<Acl>]),
+    ) {
+        if client.groups.is_empty() && self.roles.count() == 0 {
+            return;
+        }
+        for by_principal in self.by_type[type_index(resource_type)].by_pattern.of(name) {
+            // Usually a pattern has a few principals, and a client may have hundreds of groups. Iterate over the smaller side.
+            if by_principal.size() <= client.groups.len() {
+                let own = by_principal.iter().filter(|(named, _)| self.roles.is_or_belongs_to(client, named));
+                own.for_each(|(_, entries)| visit(entries));
+            } else {
+                let memberships = client.groups.iter().chain(self.roles.of(client));
+                memberships.filter_map(|named| by_principal.get(named)).for_each(|entries| visit(entries));
+            }
+        }
+    }
+
+    /// Returns an ACL that denies something to the client only because of one of its groups.
+    #[must_use]
+    pub fn deny_through_group(&self, client: &Principal) -> Option<&Arc<Acl>> {
+        let without_groups = Principal { groups: Arc::default(), ..client.clone() };
+        self.by_id.values().find(|acl| {
+            acl.permission == Permission::Deny
+                && self.roles.is_or_belongs_to(client, &acl.principal)
+                && !self.roles.is_or_belongs_to(&without_groups, &acl.principal)
+        })
+    }
+
+    /// Returns the principals that ACLs name.
+    #[must_use]
+    pub fn principals(&self) -> BTreeSet<&Principal> {
+        self.by_type.iter().flat_map(|of_type| of_type.by_principal.keys()).collect()
+    }
+
     /// Returns whether any ACL, for any principal, applies to the resource.
-    pub(super) fn has_any(&self, resource_type: ResourceType, name: &str) -> bool {
+    #[must_use]
+    pub fn has_any(&self, resource_type: ResourceType, name: &str) -> bool {
         self.by_type[type_index(resource_type)].counts.of(name).next().is_some()
     }
 

@@ -78,7 +78,7 @@ mod tests {
     #[test]
     fn a_token_logs_its_owner_in() {
         let secret = TokenSecret::new("secret");
-        let owner = TokenOwner { user: "alice".to_owned(), ends_s: 5 };
+        let owner = TokenOwner { user: "alice".to_owned(), ends_s: 5, groups: Vec::new() };
         for mechanism in [ScramMechanism::Sha256, ScramMechanism::Sha512] {
             let login = |password: &str| {
                 let (client, first) = ScramClient::begin_with_token(mechanism, "id", "abc");

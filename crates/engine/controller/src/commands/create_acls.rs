@@ -5,8 +5,10 @@ use std::collections::HashSet;
 use metadata::{METADATA_VERSION, MetadataImage, MetadataRecord};
 use model::{ApiError, ErrorCode, Uuid};
 use protocol::records::metadata::access_control_entry_record::AccessControlEntryRecord;
+use security::Principal;
 use security::acl::{Acl, HostPattern, Operation, PatternType, Permission, ResourceType, WILDCARD};
 
+use super::owner_scope::OwnerScope;
 use crate::decision::Decision;
 
 /// Maximum number of ACLs per request.
@@ -14,17 +16,21 @@ pub(crate) const ACLS_MAX: usize = 10_000;
 /// The first `metadata.version` level that allows CIDR host ranges: 4.4-IV1.
 const RANGES_SINCE: i16 = 32;
 
-/// The records in `wanted` have no ids yet. The results are in the same order.
+/// The records in `wanted` have no ids yet. The results are in the same order. With a `scope`, ACLs outside it are refused.
 pub(crate) fn decide(
     image: &MetadataImage,
     wanted: &[AccessControlEntryRecord],
+    scope: Option<&OwnerScope<'_>>,
     random: fn() -> u128,
 ) -> Decision<Result<Vec<Result<(), ApiError>>, ApiError>> {
     let has_ranges = image.feature_level(METADATA_VERSION) >= RANGES_SINCE;
     let (mut records, mut created) = (Vec::new(), HashSet::new());
     let mut answers = Vec::with_capacity(wanted.len());
     for wanted in wanted {
-        let checked = check(wanted, has_ranges);
+        let checked = check(wanted, has_ranges).and_then(|acl| {
+            let is_new = !image.acls().contains(&acl) && !created.contains(&acl);
+            scope.map_or(Ok(()), |scope| scope.admit(&acl, is_new)).map(|()| acl)
+        });
         if let Ok(acl) = &checked
             && !image.acls().contains(acl)
             && created.insert(acl.clone())
@@ -42,7 +48,7 @@ pub(crate) fn decide(
     Decision { records, answer: Ok(answers) }
 }
 
-fn new_id(image: &MetadataImage, random: fn() -> u128) -> Uuid {
+pub(super) fn new_id(image: &MetadataImage, random: fn() -> u128) -> Uuid {
     loop {
         let id = Uuid::from_random(random()).filter(|id| image.acls().get(*id).is_none());
         if let Some(id) = id {
@@ -66,9 +72,12 @@ fn check(wanted: &AccessControlEntryRecord, has_ranges: bool) -> Result<Acl, Api
         return Err(refuse("Resource name should not be empty".to_owned()));
     }
     let principal = &*wanted.principal;
-    let principal = principal
+    let principal: Principal = principal
         .parse()
         .map_err(|error| refuse(format!("Could not parse principal from `{principal}` ({error})")))?;
+    if principal.is_false_wildcard() {
+        return Err(refuse(format!("{principal} would match nobody. Use User:* for all principals.")));
+    }
     check_host(&wanted.host, has_ranges)?;
     Ok(Acl {
         resource_type,

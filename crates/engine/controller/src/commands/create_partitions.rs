@@ -9,6 +9,7 @@ use super::create_topics::{
 use crate::config_rules::ConfigRules;
 use crate::decision::Decision;
 use crate::placement::{Ring, check_not_cordoned};
+use crate::tenant_rules::TenantRules;
 
 /// A request to increase a topic's partition count.
 #[derive(Clone, Debug)]
@@ -26,7 +27,7 @@ pub(crate) fn decide(
     topics: &[MorePartitions],
     random: fn() -> u128,
 ) -> Decision<Vec<Result<(), ApiError>>> {
-    let mut records = Vec::new();
+    let (mut records, tenants) = (Vec::new(), TenantRules::new(image, rules));
     let grown = topics.iter().map(|wanted| {
         let topic = image.topic(&wanted.topic).ok_or(ErrorCode::UnknownTopicOrPartition)?;
         rules.check_growth(image, &topic.name)?;
@@ -37,7 +38,9 @@ pub(crate) fn decide(
         if records.len() + added > PARTITIONS_MAX {
             return Err(too_many_partitions());
         }
-        records.extend(grow(image, topic, wanted, random)?);
+        let new_partitions = grow(image, topic, wanted, random)?;
+        tenants.grow(topic, clamp::limit(wanted.count))?;
+        records.extend(new_partitions);
         Ok(())
     });
     let answer = grown.collect();

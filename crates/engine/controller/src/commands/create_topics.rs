@@ -4,16 +4,17 @@ use std::cell::OnceCell;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use metadata::{ConfigResource, MetadataImage, MetadataRecord};
+use metadata::{ConfigImage, ConfigResource, MetadataImage, MetadataRecord};
 use model::{ApiError, BrokerId, ErrorCode, Uuid, clamp};
-use protocol::records::metadata::config_record::ConfigRecord;
 use protocol::records::metadata::partition_record::PartitionRecord;
 use protocol::records::metadata::topic_record::TopicRecord;
 
+use super::alter_configs;
 use crate::config_rules::ConfigRules;
 use crate::decision::Decision;
 use crate::partition_change::default_directory;
 use crate::placement::{Ring, check_not_cordoned};
+use crate::tenant_rules::TenantRules;
 
 /// A topic to create. Its name has already been validated.
 #[derive(Clone, Debug)]
@@ -57,12 +58,21 @@ pub(crate) fn decide(
     rules: &dyn ConfigRules,
     random: fn() -> u128,
 ) -> Decision<Vec<Result<CreatedTopic, ApiError>>> {
-    let mut records = Vec::new();
+    decide_with(&TenantRules::new(image, rules), topics, defaults, random)
+}
+
+pub(super) fn decide_with(
+    tenants: &TenantRules<'_>,
+    topics: &[NewTopic],
+    defaults: Defaults,
+    random: fn() -> u128,
+) -> Decision<Vec<Result<CreatedTopic, ApiError>>> {
+    let (image, rules, mut records) = (tenants.image, tenants.config, Vec::new());
     if partition_count(topics, defaults) > PARTITIONS_MAX {
         let refuse = |_| Err(too_many_partitions());
         return Decision { records, answer: topics.iter().map(refuse).collect() };
     }
-    let maker = TopicBuilder { image, defaults, rules, random };
+    let maker = TopicBuilder { image, defaults, rules, tenants, random };
     // As in Kafka, the names within one request are not checked against each other. They are distinct.
     let names = TopicNames::new(image);
     let answer = topics.iter().map(|topic| {
@@ -133,21 +143,25 @@ impl<'a> TopicNames<'a> {
     }
 }
 
-struct TopicBuilder<'a> {
+struct TopicBuilder<'a, 'b> {
     image: &'a MetadataImage,
     defaults: Defaults,
     rules: &'a dyn ConfigRules,
+    tenants: &'a TenantRules<'b>,
     random: fn() -> u128,
 }
 
-impl TopicBuilder<'_> {
+impl TopicBuilder<'_, '_> {
     fn make(&self, topic: &NewTopic) -> Result<(Vec<MetadataRecord>, CreatedTopic), ApiError> {
         let replicas = if topic.assignments.is_empty() { self.place(topic)? } else { self.assigned(topic)? };
         let configs = self.configs(topic)?;
+        self.tenants.create(&topic.name, (replicas.len(), replicas.first().map_or(0, Vec::len)), &configs)?;
         let id = self.new_id();
         let record = TopicRecord { name: (&*topic.name).into(), topic_id: id, ..TopicRecord::default() };
         let mut records: Vec<MetadataRecord> = vec![record.into()];
-        records.extend(configs);
+        let resource = ConfigResource::topic(Arc::clone(&topic.name));
+        records
+            .extend(configs.iter().map(|(name, value)| alter_configs::record(&resource, name, Some(value))));
         let created = CreatedTopic {
             id,
             partitions: clamp::count_i32(replicas.len()),
@@ -233,9 +247,9 @@ impl TopicBuilder<'_> {
         Ok(assignments.into_values().cloned().collect())
     }
 
-    fn configs(&self, topic: &NewTopic) -> Result<Vec<MetadataRecord>, ApiError> {
+    fn configs(&self, topic: &NewTopic) -> Result<ConfigImage, ApiError> {
         let resource = ConfigResource::topic(Arc::clone(&topic.name));
-        let mut overrides: BTreeMap<&str, &str> = BTreeMap::new();
+        let mut overrides: BTreeMap<&str, &str> = self.tenants.defaults(&topic.name).into_iter().collect();
         for (name, value) in &topic.configs {
             let Some(value) = value else {
                 let message = format!("Null value not supported for topic configs: {name}");
@@ -248,17 +262,7 @@ impl TopicBuilder<'_> {
         if !list.is_empty() || self.rules.must_be_configured(&topic.name) {
             self.rules.validate_together(self.image, &resource, &list)?;
         }
-        let record = |(name, value): (&str, &str)| {
-            let record = ConfigRecord {
-                resource_type: resource.kind.id(),
-                resource_name: (&*resource.name).into(),
-                name: name.into(),
-                value: Some(value.into()),
-                ..ConfigRecord::default()
-            };
-            record.into()
-        };
-        Ok(list.into_iter().map(record).collect())
+        Ok(list.into_iter().collect())
     }
 }
 

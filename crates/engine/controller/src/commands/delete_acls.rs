@@ -10,6 +10,7 @@ use protocol::records::metadata::remove_access_control_entry_record::RemoveAcces
 use security::acl::{Acl, AclFilter, UnknownFilter};
 
 use super::create_acls::ACLS_MAX;
+use super::owner_scope::OwnerScope;
 use crate::decision::Decision;
 use crate::limits::too_large;
 
@@ -23,12 +24,14 @@ const COMPARISONS_MAX: usize = 2_000_000;
 /// ACLs listed in one response. An ACL is listed once for each filter that matches it.
 const MATCHES_MAX: usize = 10 * ACLS_MAX;
 
-/// The results are in the order of `filters`.
+/// The results are in the order of `filters`. With a `scope`, the filters match no ACL outside it.
 pub(crate) fn decide(
     image: &MetadataImage,
     filters: &[Result<AclFilter, UnknownFilter>],
+    scope: Option<&OwnerScope<'_>>,
 ) -> Decision<Result<Vec<DeletedAcls>, ApiError>> {
-    let all: Vec<Entry<'_>> = image.acls().iter().collect();
+    let all: Vec<Entry<'_>> =
+        image.acls().iter().filter(|(_, acl)| scope.is_none_or(|scope| scope.may_delete(acl))).collect();
     let mut by_name: BTreeMap<&str, Vec<Entry<'_>>> = BTreeMap::new();
     for entry in &all {
         by_name.entry(&entry.1.resource_name).or_default().push(*entry);

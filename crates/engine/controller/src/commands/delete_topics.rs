@@ -9,6 +9,7 @@ use model::{ApiError, ErrorCode, Millis, Uuid};
 use super::alter_configs;
 use crate::config_rules::ConfigRules;
 use crate::decision::Decision;
+use crate::tenant_rules::TenantRules;
 
 /// Maximum number of deleted topics that are kept for undeleting. At this limit, further topics are deleted
 /// permanently right away.
@@ -24,6 +25,7 @@ pub(crate) fn decide(
     let mut answer = Vec::with_capacity(topics.len());
     let mut seen = BTreeSet::new();
     let mut kept = image.deleted_topic_count();
+    let tenants = TenantRules::new(image, rules);
     for id in topics {
         let Some(topic) = image.topic_by_id(*id) else {
             answer.push(Err(ErrorCode::UnknownTopicId.into()));
@@ -33,7 +35,9 @@ pub(crate) fn decide(
             answer.push(Err(ApiError::new(ErrorCode::InvalidRequest, "Duplicate topic id.")));
             continue;
         }
-        if let Err(error) = rules.check_deletion(image, &topic.name) {
+        if let Err(error) =
+            rules.check_deletion(image, &topic.name).and_then(|()| tenants.check_deletion(&topic.name))
+        {
             answer.push(Err(error));
             continue;
         }

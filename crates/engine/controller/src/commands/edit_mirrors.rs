@@ -3,15 +3,18 @@
 use metadata::{ConfigResource, MetadataImage, MetadataRecord, MirrorKey, MirrorTopic};
 use model::{ApiError, Uuid};
 use protocol::records::metadata::access_control_entry_record::AccessControlEntryRecord;
+use tenancy::Tenant;
 
 use super::alter_client_quotas::{self, QuotaAlteration};
 use super::alter_configs::{self, ConfigChange, Nodes};
+use super::change_governance::{set_members, store_tenant};
 use super::create_acls;
 use super::create_partitions::{self, MorePartitions};
 use super::create_topics::{self, Defaults, NewTopic};
 use crate::config_rules::ConfigRules;
 use crate::decision::Decision;
-use crate::partition_change::PartitionChange;
+use crate::partition_change::{PartitionChange, image_with};
+use crate::tenant_rules::TenantRules;
 
 /// The changes of one command. They are committed together.
 #[derive(Debug, Default)]
@@ -26,6 +29,10 @@ pub struct MirrorEdits {
     pub configs: Vec<(ConfigResource, Vec<ConfigChange>)>,
     pub acls: Vec<AccessControlEntryRecord>,
     pub quotas: Vec<QuotaAlteration>,
+    /// A role, a member, and whether it is added or removed.
+    pub members: Vec<(String, String, bool)>,
+    /// Tenants by name, to store or remove. Their owners' ACLs are among `acls`.
+    pub tenants: Vec<(String, Option<Tenant>)>,
 }
 
 /// The response describes the topics, settings, ACLs and quotas that were refused. The other edits take effect.
@@ -47,7 +54,7 @@ pub(crate) fn decide(
     }
 
     let (topics, states): (Vec<_>, Vec<_>) = edits.new_topics.into_iter().unzip();
-    let created = create_topics::decide(image, &topics, defaults, rules, random);
+    let created = create_topics::decide_with(&TenantRules::waived(image, rules), &topics, defaults, random);
     records.extend(created.records);
     for ((topic, state), created) in topics.iter().zip(states).zip(created.answer) {
         match created {
@@ -69,7 +76,10 @@ pub(crate) fn decide(
         }
     }
 
-    let acls = create_acls::decide(image, &edits.acls, random);
+    let (copied, refused) = copy_governance(image, rules, &edits.members, edits.tenants);
+    records.extend(copied);
+    refused.into_iter().for_each(|error| refuse("copy a role or tenant", error));
+    let acls = create_acls::decide(image, &edits.acls, None, random);
     records.extend(acls.records);
     let results = acls.answer.unwrap_or_else(|error| vec![Err(error)]);
     results.into_iter().filter_map(Result::err).for_each(|error| refuse("copy an ACL", error));
@@ -81,4 +91,27 @@ pub(crate) fn decide(
         .filter_map(|(_, result)| result.err())
         .for_each(|error| refuse("copy a quota", error));
     Decision { records, answer: refusals }
+}
+
+/// Returns the records and the refusals.
+fn copy_governance(
+    image: &MetadataImage,
+    rules: &dyn ConfigRules,
+    members: &[(String, String, bool)],
+    mut tenants: Vec<(String, Option<Tenant>)>,
+) -> (Vec<MetadataRecord>, Vec<ApiError>) {
+    let mut results: Vec<_> = members
+        .iter()
+        .map(|(role, member, is_member)| set_members(image, role, &[member.clone()].into(), *is_member))
+        .collect();
+    // Each tenant is checked against the earlier ones. Removals come first, because they free prefixes.
+    tenants.sort_by_key(|(_, tenant)| tenant.is_some());
+    let mut image = image.clone();
+    for (name, tenant) in &tenants {
+        let stored = store_tenant(&image, rules, name, tenant.as_ref());
+        image = image_with(&image, stored.as_deref().unwrap_or_default());
+        results.push(stored);
+    }
+    let refused = results.iter().filter_map(|result| result.as_ref().err().cloned()).collect();
+    (results.into_iter().flatten().flatten().collect(), refused)
 }

@@ -12,6 +12,7 @@ use crate::config_rules::ConfigRules;
 use crate::decision::Decision;
 use crate::partition_change::PartitionChange;
 use crate::placement::check_not_cordoned;
+use crate::tenant_rules::TenantRules;
 
 /// The target replicas of a partition. `None` cancels a reassignment in progress.
 #[derive(Clone, Debug)]
@@ -46,9 +47,9 @@ pub(crate) fn decide(
     reassignments: &[Reassignment],
     allow_replication_factor_change: bool,
 ) -> Decision<Vec<Result<(), ApiError>>> {
-    let mut records = Vec::new();
+    let (mut records, tenants) = (Vec::new(), TenantRules::new(image, rules));
     let moved = reassignments.iter().map(|wanted| {
-        records.extend(reassign(image, rules, wanted, allow_replication_factor_change)?);
+        records.extend(reassign(&tenants, wanted, allow_replication_factor_change)?);
         Ok(())
     });
     let answer = moved.collect();
@@ -56,11 +57,11 @@ pub(crate) fn decide(
 }
 
 fn reassign(
-    image: &MetadataImage,
-    rules: &dyn ConfigRules,
+    tenants: &TenantRules<'_>,
     wanted: &Reassignment,
     allow_replication_factor_change: bool,
 ) -> Result<Option<MetadataRecord>, ApiError> {
+    let (image, rules) = (tenants.image, tenants.config);
     let (name, index) = (&wanted.topic, wanted.partition);
     let unknown = |what: String| ApiError::new(ErrorCode::UnknownTopicOrPartition, what);
     let topic = image.topic(name).ok_or_else(|| unknown(format!("Unable to find a topic named {name}.")))?;
@@ -77,6 +78,9 @@ fn reassign(
             if !allow_replication_factor_change && old != new {
                 let message = format!("The replication factor is changed from {old} to {new}");
                 return Err(ApiError::new(ErrorCode::InvalidReplicationFactor, message));
+            }
+            if old != new {
+                tenants.check(name, tenancy::REPLICAS, new)?;
             }
             let bytes_per_second = wanted.throttle.unwrap_or(i64::MAX);
             Ok(start(change.move_terms(MoveTerms { reason: MoveReason::Manual, bytes_per_second }), target))

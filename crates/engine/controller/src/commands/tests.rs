@@ -6,6 +6,7 @@ mod node_states;
 mod random;
 mod replicas;
 mod restored;
+mod tenants;
 mod unclean;
 
 use std::collections::{BTreeMap, BTreeSet};

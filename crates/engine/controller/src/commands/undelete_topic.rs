@@ -15,6 +15,21 @@ use model::{ApiError, ErrorCode, Millis, Uuid, clamp};
 
 use super::create_topics::{CreatedTopic, TopicNames};
 use crate::decision::Decision;
+use crate::tenant_rules::TenantRules;
+
+/// Like [`decide`], unless the topic's tenant has no room for its partitions. The topic returns as it was, so no other rule applies.
+pub(crate) fn decide_within_total(
+    tenants: &TenantRules<'_>,
+    now: Millis,
+    id: Uuid,
+) -> Decision<Result<CreatedTopic, ApiError>> {
+    let decision = decide(tenants.image, now, id);
+    let deleted = tenants.image.deleted_topic(id).filter(|_| decision.answer.is_ok());
+    match deleted.map(|deleted| tenants.add_partitions(&deleted.topic.name, deleted.topic.partitions.len())) {
+        Some(Err(error)) => Decision { records: Vec::new(), answer: Err(error) },
+        _ => decision,
+    }
+}
 
 pub(crate) fn decide(
     image: &MetadataImage,

@@ -2,28 +2,41 @@
 
 use model::ApiError;
 use protocol::records::metadata::access_control_entry_record::AccessControlEntryRecord;
+use security::Principal;
 use security::acl::{AclFilter, UnknownFilter};
 
 use super::Controller;
 use crate::commands::delete_acls::DeletedAcls;
+use crate::commands::owner_scope::OwnerScope;
 use crate::commands::{create_acls, delete_acls};
 use crate::limits::CommandSize;
 
 impl Controller {
-    /// Creates ACLs and assigns their ids. The results are in the order of `acls`.
-    pub async fn create_acls(&self, acls: &[AccessControlEntryRecord]) -> Vec<Result<(), ApiError>> {
+    /// Creates ACLs and assigns their ids. The results are in the order of `acls`. An `owner` may create only those inside its tenants.
+    pub async fn create_acls(
+        &self,
+        acls: &[AccessControlEntryRecord],
+        owner: Option<&Principal>,
+    ) -> Vec<Result<(), ApiError>> {
         let decided = self
             .client_command(CommandSize::flat(acls), |image| {
-                create_acls::decide(image, acls, self.options.random)
+                let scope = owner.map(|owner| OwnerScope::new(image, owner));
+                create_acls::decide(image, acls, scope.as_ref(), self.options.random)
             })
             .await;
         decided.and_then(|answers| answers).unwrap_or_else(|error| vec![Err(error); acls.len()])
     }
 
-    /// Deletes ACLs. The results are in the order of `filters`.
-    pub async fn delete_acls(&self, filters: &[Result<AclFilter, UnknownFilter>]) -> Vec<DeletedAcls> {
+    /// Deletes ACLs. The results are in the order of `filters`. For an `owner`, they match only those that it may delete.
+    pub async fn delete_acls(
+        &self,
+        filters: &[Result<AclFilter, UnknownFilter>],
+        owner: Option<&Principal>,
+    ) -> Vec<DeletedAcls> {
         let decided = self
-            .client_command(CommandSize::flat(filters), |image| delete_acls::decide(image, filters))
+            .client_command(CommandSize::flat(filters), |image| {
+                delete_acls::decide(image, filters, owner.map(|owner| OwnerScope::new(image, owner)).as_ref())
+            })
             .await;
         decided.and_then(|answers| answers).unwrap_or_else(|error| vec![Err(error); filters.len()])
     }

@@ -50,7 +50,7 @@ impl Compatibility {
                     && config.value.as_deref().is_some_and(|value| value.trim().eq_ignore_ascii_case("true"));
                 !is_tiered && !["ottla.", "confluent."].iter().any(|prefix| config.name.starts_with(prefix))
             }
-            // Node states, mirrors and tables are stored under such names.
+            // Node states, mirrors, tables, roles and tenants are stored under such names.
             Some(ConfigResourceKind::Broker) => !config.resource_name.starts_with("ottla."),
             Some(ConfigResourceKind::Group) => self.has_group_configs(),
             _ => true,

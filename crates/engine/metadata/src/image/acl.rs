@@ -17,7 +17,8 @@ pub(crate) fn from_record(record: &AccessControlEntryRecord) -> Option<Acl> {
     })
 }
 
-pub(crate) fn record(id: Uuid, acl: &Acl) -> AccessControlEntryRecord {
+#[must_use]
+pub fn record(id: Uuid, acl: &Acl) -> AccessControlEntryRecord {
     AccessControlEntryRecord {
         id,
         resource_type: acl.resource_type.code(),

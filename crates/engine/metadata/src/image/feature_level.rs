@@ -57,8 +57,8 @@ impl MetadataImage {
         Err(ApiError::new(ErrorCode::UnsupportedVersion, message))
     }
 
-    /// Returns the highest level whose feature is in use. A broker below it would accept writes to a mirror topic, or delete records that
-    /// a table still needs.
+    /// Returns the highest level whose feature is in use. A broker below it would accept writes to a mirror topic, delete records that
+    /// a table still needs, or ignore a deny for a role.
     #[must_use]
     pub fn level_in_use(&self) -> FeatureLevel {
         let topics =
@@ -70,7 +70,9 @@ impl MetadataImage {
             setting("ottla.table.mode").filter(|mode| *mode != "off").map(|_| level)
         });
         let mirrors = self.has_mirrors().then_some(FeatureLevel::MIRRORING);
-        tables.chain(mirrors).max().unwrap_or_default()
+        let governance =
+            (self.tenants.count() + self.acls.roles.count() > 0).then_some(FeatureLevel::GOVERNANCE);
+        tables.chain(mirrors).chain(governance).max().unwrap_or_default()
     }
 }
 

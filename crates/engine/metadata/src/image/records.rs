@@ -43,6 +43,7 @@ impl MetadataImage {
             configs,
             node_states: _,
             mirrors: _,
+            tenants: _,
             client_quotas,
             acls,
             scram_credentials,

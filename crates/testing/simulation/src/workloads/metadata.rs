@@ -147,7 +147,7 @@ pub(super) async fn settings(world: Rc<World>) -> Workload {
     })
 }
 
-fn on_every_broker(
+pub(super) fn on_every_broker(
     world: Rc<World>,
     complaint: impl AsyncFn(&Cluster) -> Result<Option<String>, ClientError> + 'static,
 ) -> FinalCheck {

@@ -1,7 +1,8 @@
-//! Copies ACLs and quotas, and reports SCRAM users, whose passwords cannot be copied.
+//! Copies ACLs, roles and quotas, and reports SCRAM users, whose passwords cannot be copied.
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use client::admin::governance::{self, Change};
 use client::admin::quotas::Entity;
 use client::admin::{acls, quotas, users};
 use model::ErrorCode;
@@ -14,7 +15,7 @@ use super::Import;
 use crate::ui::{Failure, Outcome};
 use crate::words::plural;
 
-/// Creates the ACLs that are missing in the target. Never deletes any.
+/// Creates the ACLs and role members that are missing in the target. Never deletes any.
 pub(super) async fn copy_acls(import: &Import<'_>, outcome: &mut Outcome) -> Result<(), Failure> {
     let there = match acls::all(&import.from).await {
         // A cluster without an authorizer has no ACLs.
@@ -28,6 +29,23 @@ pub(super) async fn copy_acls(import: &Import<'_>, outcome: &mut Outcome) -> Res
         message: format!("{} are not copied: {error}", plural(there.len(), "ACL")),
         ..error.into()
     })?;
+    // Roles come first, because a deny for a role has no effect without its members.
+    for (role, members) in governance::all(&import.from).await?.roles {
+        let line = format!(
+            "{} of role {role} {}",
+            plural(members.len(), "member"),
+            if import.is_dry_run() { "would be copied" } else { "copied" }
+        );
+        let item =
+            json!({ "kind": "role", "role": role, "members": members, "copied": !import.is_dry_run() });
+        governance::change(
+            &import.to,
+            Change::AddMembers { role, members: members.into_iter().collect() },
+            import.is_dry_run(),
+        )
+        .await?;
+        outcome.done(&line, item);
+    }
     let marks: BTreeSet<_> = here.iter().map(mark).collect();
     let missing: Vec<AclCreation> = there.iter().filter(|acl| !marks.contains(&mark(acl))).cloned().collect();
     let (known, mut made) = (there.len() - missing.len(), missing.len());

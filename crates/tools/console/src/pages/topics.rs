@@ -73,8 +73,10 @@ pub(crate) async fn topic(user: &User, name: &str) -> Result<Page, Failure> {
     body["records"] = records(name, &topic, &starts, &ends).into();
     body["bytes"] = bytes_by_topic(&dirs).get(name).copied().into();
     body["partition_list"] = topic.partitions.iter().map(row).collect();
-    // Apache Kafka and older brokers have no tables.
+    // Apache Kafka and older brokers have no tables and no tenants.
     let tables = client::admin::tables::describe(&user.cluster, Some(name)).await.unwrap_or_default().tables;
+    body["tenant"] =
+        client::admin::governance::tenant_of(&user.cluster, name).await.unwrap_or_default().into();
     body["tables"] = tables.iter().filter(|table| table.topic == name).map(|table| json!(table)).collect();
     Ok(Page::new(body, user.ottla_command("topic describe").argument(name), missing))
 }

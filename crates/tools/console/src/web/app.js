@@ -18,6 +18,7 @@ import { overview } from '/assets/pages/overview.js';
 import { produce } from '/assets/pages/produce.js';
 import { schemaById, subject, subjects, topicSchemas } from '/assets/pages/schemas.js';
 import { shareGroups } from '/assets/pages/share.js';
+import { teams } from '/assets/pages/teams.js';
 import { topic, topicConfigs, topicGroups, topics } from '/assets/pages/topics.js';
 import { transactions } from '/assets/pages/transactions.js';
 
@@ -52,6 +53,7 @@ const PAGES = [
   ['mirrors', mirrors],
   ['tables', tables],
   ['acls', acls],
+  ['teams', teams],
   ['users', users],
 ];
 
@@ -59,7 +61,7 @@ const PAGES = [
 const NAVIGATION = [
   [null, [['/', 'Overview'], ['/topics', 'Topics'], ['/schemas', 'Schemas'], ['/tables', 'Tables'], ['/groups', 'Groups'], ['/share-groups', 'Share groups'], ['/transactions', 'Transactions']]],
   ['Cluster', [['/brokers', 'Brokers'], ['/log-dirs', 'Log directories'], ['/moves', 'Partition moves'], ['/quorum', 'Quorum'], ['/mirrors', 'Mirrors']]],
-  ['Access', [['/acls', 'ACLs'], ['/users', 'Users and quotas']]],
+  ['Access', [['/acls', 'ACLs'], ['/teams', 'Roles and tenants'], ['/users', 'Users and quotas']]],
 ];
 
 const main = document.getElementById('main');

@@ -2,6 +2,8 @@
 
 use std::net::SocketAddr;
 
+use protocol::JsonRequest as _;
+use protocol::governance::{GovernanceRequest, operation};
 use protocol::messages::create_acls::{AclCreation, CreateAclsRequest};
 use protocol::messages::delete_acls::DeleteAclsRequest;
 use protocol::messages::describe_acls::DescribeAclsRequest;
@@ -55,6 +57,8 @@ pub(super) struct Secured {
     pub(super) admin: Client,
     controller_address: SocketAddr,
     node: Node,
+    /// The principal through which `user` gets its ACLs.
+    grantee: &'static str,
 }
 
 impl Secured {
@@ -66,7 +70,21 @@ impl Secured {
         let node = Node::start_with(&[&SECURITY[..], &SETTINGS, settings].concat());
         let mut admin = Client::connect_as(node.address(), "admin");
         let port = admin.ok(&describe_quorum()).nodes[0].listeners[0].port;
-        Self { admin, controller_address: SocketAddr::new(node.address().ip(), port), node }
+        Self {
+            admin,
+            controller_address: SocketAddr::new(node.address().ip(), port),
+            node,
+            grantee: "User:user",
+        }
+    }
+
+    /// Makes `user` the member of a role, which gets all ACLs in its place.
+    pub(super) fn through_a_role(mut self) -> Self {
+        let body =
+            r#"{"change": {"AddMembers": {"role": "team", "members": ["User:user"]}}, "is_dry_run": false}"#;
+        let request = GovernanceRequest::new(operation::CHANGE, body.into());
+        GovernanceRequest::result(self.admin.send_in(&request, 0)).unwrap();
+        Self { grantee: "Role:team", ..self }
     }
 
     /// Opens a connection of `user`.
@@ -90,8 +108,9 @@ impl Secured {
     }
 
     /// A single node applies ACLs before it responds.
-    fn set_acls(&mut self, creations: Vec<AclCreation>) {
-        self.admin.ok(&delete_acls("User:user"));
+    fn set_acls(&mut self, mut creations: Vec<AclCreation>) {
+        creations.iter_mut().for_each(|acl| acl.principal = self.grantee.into());
+        self.admin.ok(&delete_acls(self.grantee));
         self.admin.ok(&new!(CreateAclsRequest { creations }));
     }
 

@@ -23,7 +23,15 @@ const NOT_SERVED: [ApiKey; 4] =
 
 #[test]
 fn every_listed_permission_is_enforced() {
-    let mut node = Secured::start();
+    check_table(Secured::start());
+}
+
+#[test]
+fn every_listed_permission_can_be_granted_and_denied_through_a_role() {
+    check_table(Secured::start().through_a_role());
+}
+
+fn check_table(mut node: Secured) {
     let fixture = Fixture::create(&mut node.admin);
     let cases = cases::all(&fixture);
     let users = [Listener::Broker, Listener::Controller].map(|listener| (listener, node.user(listener)));

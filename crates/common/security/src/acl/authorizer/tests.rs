@@ -187,3 +187,86 @@ fn super_users_have_a_type() {
     let error = Authorizer::new("User:a;admin", false).unwrap_err().to_string();
     assert_eq!(error, "expected a string in format principalType:principalName but got admin");
 }
+
+/// The oracle knows only users, as Kafka's authorizer does. It gets a copy of each ACL for each user to whom the ACL applies.
+#[test]
+fn groups_and_roles_decide_like_acls_that_are_expanded_per_user() {
+    const NAMED: [&str; 8] =
+        ["User:a", "User:*", "Group:a", "Group:b", "Group:c", "Role:a", "Role:b", "Role:c"];
+    let parse = |text: &str| text.parse::<Principal>().unwrap();
+    for seed in 1..=60u64 {
+        let mut random = SeededRandom::new(seed);
+        let authorizer = Authorizer::new("", random.below(2) == 0).unwrap();
+        let (mut index, mut acls, mut members) = (AclIndex::default(), Vec::new(), HashSet::new());
+        for step in 0..120u128 {
+            if acls.is_empty() || random.below(3) > 0 {
+                let acl = Acl { principal: parse(random.pick(&NAMED).unwrap()), ..acl(&mut random) };
+                index.insert(Uuid::from_u128(step), acl.clone());
+                acls.push((Uuid::from_u128(step), acl));
+            } else {
+                index.remove(acls.swap_remove(random.below(acls.len())).0);
+            }
+            let pair = (
+                random.pick(&NAMED[5..]).unwrap(),
+                random.pick(&["User:a", "User:b", "Group:a", "Group:b"]).unwrap(),
+            );
+            let is_member = random.below(3) == 0;
+            index.roles.set(&parse(pair.0), &parse(pair.1), is_member);
+            let _changed = if is_member { members.insert(pair) } else { members.remove(&pair) };
+            assert_eq!(index.roles.count(), members.len());
+
+            let groups: Vec<&str> =
+                ["c", "b", "a", "x", "y"].into_iter().filter(|_| random.below(2) == 0).collect();
+            let client = Principal::user(random.pick(&["a", "b"]).unwrap()).with_groups(&groups);
+            let mut own: Vec<String> =
+                groups.iter().map(|name| format!("Group:{name}")).chain([client.to_string()]).collect();
+            let roles = members.iter().filter(|(_, member)| own.iter().any(|it| it == member));
+            own.extend(roles.map(|(role, _)| (*role).to_owned()).collect::<Vec<_>>());
+            let expand = |(id, acl): &(Uuid, Acl)| match own.contains(&acl.principal.to_string()) {
+                true => (*id, Acl { principal: Principal::user(&client.name), ..acl.clone() }),
+                false => (*id, acl.clone()),
+            };
+            let expanded: Vec<_> = acls.iter().map(expand).collect();
+            let question = AccessRequest {
+                principal: &client,
+                host: "10.0.0.1",
+                operation: random.pick(&OPERATIONS[1..]).unwrap(),
+                resource_type: random.pick(&TYPES).unwrap(),
+                resource_name: random.pick(&["a", "aa", "aabc", "ab", "abéx", "c"]).unwrap(),
+            };
+            let decision = authorizer.authorize(&index, &question);
+            assert_eq!(
+                decision.is_allowed,
+                naive(&authorizer, &expanded, &question),
+                "seed {seed}: {question:?} by {decision:?}"
+            );
+            by_resource_type(seed, &authorizer, (&index, &expanded), &question);
+        }
+    }
+}
+
+#[test]
+fn super_users_may_name_groups_but_not_roles() {
+    let authorizer = Authorizer::new("Group:ops", false).unwrap();
+    assert!(authorizer.is_super_user(&Principal::user("a").with_groups(&["dev", "ops"])));
+    assert!(!authorizer.is_super_user(&Principal::user("ops").with_groups(&["dev"])));
+    assert_eq!(Authorizer::new("Role:ops", false), Err(AuthorizerError::Role("Role:ops".to_owned())));
+    assert_eq!(Authorizer::new("Group:*", false), Err(AuthorizerError::Wildcard));
+}
+
+#[test]
+fn a_deny_that_only_a_group_causes_is_found() {
+    let (mut index, role) = (AclIndex::default(), Principal::new(Principal::ROLE, "r"));
+    index.insert(
+        Uuid::from_u128(1),
+        Acl { permission: Permission::Deny, ..allow("Role:r", PatternType::Literal, "t") },
+    );
+    index.roles.set(&role, &Principal::new(Principal::GROUP, "g"), true);
+    let client = Principal::user("a").with_groups(&["g"]);
+    assert!(
+        index.deny_through_group(&client).is_some()
+            && index.deny_through_group(&Principal::user("a")).is_none()
+    );
+    index.roles.set(&role, &Principal::user("a"), true);
+    assert!(index.deny_through_group(&client).is_none());
+}

@@ -28,7 +28,7 @@ fn random() -> u128 {
 }
 
 fn create(image: &mut MetadataImage, wanted: &[AccessControlEntryRecord]) -> Vec<Result<(), ApiError>> {
-    let decision = create_acls::decide(image, wanted, random);
+    let decision = create_acls::decide(image, wanted, None, random);
     image.apply(&decision.records, Offset(1)).unwrap();
     decision.answer.unwrap()
 }
@@ -41,7 +41,7 @@ fn acl_is_stored_once_until_a_filter_deletes_it() {
     assert_eq!(create(&mut image, &[acl("t", "*"), acl("u", "h"), acl("u", "h")]), all_well);
     assert_eq!(image.acls().len(), 2);
     let filter = |name| AclFilter::new((1, name, 1), (None, None, 1, 1));
-    let decision = delete_acls::decide(&image, &[filter(Some("t")), filter(None), filter(Some("x"))]);
+    let decision = delete_acls::decide(&image, &[filter(Some("t")), filter(None), filter(Some("x"))], None);
     let deleted = decision.answer.unwrap().into_iter().map(|deleted| deleted.unwrap().len());
     assert_eq!(deleted.collect::<Vec<_>>(), [1, 2, 0]);
     image.apply(&decision.records, Offset(2)).unwrap();

@@ -1,12 +1,12 @@
-//! ACLs, users and group settings that are granted and revoked in whichever cluster takes writes. Nothing that was revoked returns, and
+//! ACLs, roles, users and group settings that are granted and revoked in whichever cluster takes writes. Nothing that was revoked returns, and
 //! `verify` reports what the clusters disagree on.
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;
 
-use client::admin::acls;
 use client::admin::configs::{self, Change, Resource, ResourceKind};
 use client::admin::users::{self, ScramCredential};
+use client::admin::{acls, governance};
 use client::{ClientError, Cluster};
 use protocol::messages::create_acls::AclCreation;
 use protocol::messages::delete_acls::DeleteAclsFilter;
@@ -18,6 +18,7 @@ use crate::random::{one_in, pause, pick};
 use crate::world::eventually;
 
 const MECHANISM: ScramMechanism = ScramMechanism::Sha256;
+const ROLE: &str = "mirrored";
 /// Kafka's codes.
 const TOPIC_RESOURCE: i8 = 2;
 const LITERAL: i8 = 3;
@@ -27,6 +28,7 @@ const ALLOW: i8 = 3;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Kind {
     Acl,
+    RoleMember,
     User,
     GroupSetting,
 }
@@ -73,6 +75,14 @@ impl Grant {
                 };
                 acls::delete(cluster, vec![filter]).await.map(drop)
             }
+            (Kind::RoleMember, _) => {
+                let (role, members) = (ROLE.to_owned(), [principal].into());
+                let change = match is_granted {
+                    true => governance::Change::AddMembers { role, members },
+                    false => governance::Change::RemoveMembers { role, members },
+                };
+                governance::change(cluster, change, false).await.map(drop)
+            }
             (Kind::User, true) => {
                 let (salt, salted_password) = (name.clone().into_bytes(), vec![1; 32]);
                 let user = ScramCredential {
@@ -111,7 +121,14 @@ async fn list(cluster: &Cluster) -> Result<BTreeSet<Grant>, ClientError> {
         .await?
         .into_iter()
         .map(|it| Grant(Kind::GroupSetting, it.name));
-    Ok(acls.chain(users).chain(groups).filter(|grant| grant.1.starts_with("mirrored-grant-")).collect())
+    let members = governance::all(cluster).await?.roles.remove(ROLE).unwrap_or_default();
+    let members = members.iter().map(|it| Grant(Kind::RoleMember, it.replace("User:", "")));
+    Ok(acls
+        .chain(members)
+        .chain(users)
+        .chain(groups)
+        .filter(|grant| grant.1.starts_with("mirrored-grant-"))
+        .collect())
 }
 
 impl Access {
@@ -122,7 +139,7 @@ impl Access {
             let Some(side) = operator::only_source(clusters).await else { continue };
             let cluster = clusters.client(side).cluster();
             if self.granted.borrow().is_empty() || one_in(2) {
-                let kind = pick(&[Kind::Acl, Kind::User, Kind::GroupSetting]);
+                let kind = pick(&[Kind::Acl, Kind::RoleMember, Kind::User, Kind::GroupSetting]);
                 let grant = Grant(kind, format!("mirrored-grant-{}x", clusters.world.new_id()));
                 let result = grant.set(&cluster, true).await;
                 info!("cluster {side} grants {grant:?}: {result:?}");

@@ -48,7 +48,7 @@ export function allow(data, route) {
   };
   return change({
     title: 'Create ACLs', label: 'Create', path: '/acls', request: rules, open: data.acls.length === 0,
-    fields: [field('User', user, '* for all users'), field('Purpose', what), fields.may, fields.operation, fields.kind, fields.name, fields.group, fields.host,
+    fields: [field('User', user, '* for all users; or Group:NAME, Role:NAME'), field('Purpose', what), fields.may, fields.operation, fields.kind, fields.name, fields.group, fields.host,
       el('label', { class: 'check' }, prefix, ' treat the name as a prefix')],
     done() {
       route.reload();

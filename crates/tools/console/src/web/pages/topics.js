@@ -81,7 +81,7 @@ export const topic = {
   api: (route) => address('topics', route.parts[1]),
   every: 10,
   draw: (data, { keep }) => [
-    el('p', { class: 'quiet' }, data.records !== null && `${plural(data.records, 'record')} · `, data.bytes !== null && `${size(data.bytes)} in all replicas · `, `Id ${data.id}`),
+    el('p', { class: 'quiet' }, data.records !== null && `${plural(data.records, 'record')} · `, data.bytes !== null && `${size(data.bytes)} in all replicas · `, data.tenant && ['Tenant ', el('a', { href: '/teams' }, text(data.tenant)), ' · '], `Id ${data.id}`),
     ...data.tables.flatMap(iceberg),
     table(keep, 'partitions', PARTITIONS, data.partition_list),
   ],
