@@ -164,7 +164,7 @@ impl Request for BalancingRequest {
     type Response = BalancingResponse;
 }
 
-crate::feature_level::deprecated_handshake!(BALANCING_SUPPORT);
+crate::handshake::deprecated_handshake!(BALANCING_SUPPORT);
 
 /// Limits the rate at which the request's new replicas are copied: a positive number or [`DEFAULT_THROTTLE`]. The limit is part
 /// of each reassignment and ends with it. A controller that does not serve [`BalancingRequest`] ignores it.

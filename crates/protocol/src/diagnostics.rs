@@ -44,4 +44,4 @@ impl Request for DiagnosticsRequest {
     type Response = DiagnosticsResponse;
 }
 
-crate::feature_level::deprecated_handshake!(DIAGNOSTICS_SUPPORT);
+crate::handshake::deprecated_handshake!(DIAGNOSTICS_SUPPORT);

@@ -6,6 +6,7 @@
 
 use std::fmt;
 
+use crate::handshake::repeat;
 use crate::messages::api_versions::{ApiVersionsRequest, ApiVersionsResponse};
 use crate::tags::{self, Tag};
 
@@ -86,37 +87,6 @@ impl fmt::Display for FeatureLevel {
         })
     }
 }
-
-/// Adds an empty field to a response if the request has it.
-pub(crate) fn repeat(tag: Tag<()>, request: &ApiVersionsRequest, response: &mut ApiVersionsResponse) {
-    if request.unknown_tags.has(tag) {
-        response.unknown_tags.mark(tag);
-    }
-}
-
-/// Defines the functions with which programs for release 0.1 check for one private API.
-macro_rules! deprecated_handshake {
-    ($tag:ident) => {
-        #[deprecated(since = "0.2.0", note = "use `FeatureLevel::ask`")]
-        pub fn ask_for_support(request: &mut crate::messages::api_versions::ApiVersionsRequest) {
-            request.unknown_tags.mark(crate::tags::$tag);
-        }
-
-        #[deprecated(since = "0.2.0", note = "use `FeatureLevel::announce`")]
-        pub fn announce_support(
-            request: &crate::messages::api_versions::ApiVersionsRequest,
-            response: &mut crate::messages::api_versions::ApiVersionsResponse,
-        ) {
-            crate::feature_level::repeat(crate::tags::$tag, request, response);
-        }
-
-        #[deprecated(since = "0.2.0", note = "use `FeatureLevel::of`")]
-        pub fn is_supported(response: &crate::messages::api_versions::ApiVersionsResponse) -> bool {
-            response.unknown_tags.has(crate::tags::$tag)
-        }
-    };
-}
-pub(crate) use deprecated_handshake;
 
 #[cfg(test)]
 #[expect(deprecated, reason = "stands in for release 0.1")]

@@ -14,6 +14,7 @@ pub mod diagnostics;
 pub mod every;
 mod feature_level;
 pub mod governance;
+mod handshake;
 pub mod header;
 mod json_api;
 pub mod messages;

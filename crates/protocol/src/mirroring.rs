@@ -22,4 +22,4 @@ pub mod operation {
 }
 
 crate::json_api::json_api!(MirroringRequest, MirroringResponse, 20004);
-crate::feature_level::deprecated_handshake!(MIRRORING_SUPPORT);
+crate::handshake::deprecated_handshake!(MIRRORING_SUPPORT);

@@ -16,4 +16,4 @@ pub mod operation {
 }
 
 crate::json_api::json_api!(TablesRequest, TablesResponse, 20005);
-crate::feature_level::deprecated_handshake!(TABLES_SUPPORT);
+crate::handshake::deprecated_handshake!(TABLES_SUPPORT);

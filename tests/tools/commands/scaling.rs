@@ -100,9 +100,13 @@ fn moves_carry_their_throttle(cluster: &Cluster) {
 /// Returns an address at which broker 1 does not announce the private API, like Apache Kafka.
 fn like_apache_kafka(cluster: &Cluster) -> String {
     let rename_tag = |request: &mut [u8]| {
-        // ApiVersions, with the empty tagged field 20004 at its end.
-        if let [0, 18, .., 0xa4, 0x9c, tag @ 0x01, 0] = request {
-            *tag = 0x7f;
+        // ApiVersions, with the empty tagged fields from 20002 to 20011, which ask for the feature level.
+        for start in 0..request.len() {
+            if request.starts_with(&[0, 18])
+                && let [0xa2..=0xab, 0x9c, tag @ 0x01, 0, ..] = &mut request[start..]
+            {
+                *tag = 0x7f;
+            }
         }
     };
     relay::start(cluster.address(1), rename_tag).to_string()
