@@ -122,6 +122,9 @@ enum Verb {
     /// Manage tenants: a prefix, its owners and the rules for its topics
     #[command(alias = "tenants", disable_help_flag = true)]
     Tenant(Rest),
+    /// Sign in with your company account
+    #[command(disable_help_flag = true)]
+    Login(Rest),
     /// Show your principal, groups, roles and tenants
     #[command(disable_help_flag = true)]
     Whoami(Rest),
@@ -303,6 +306,10 @@ fn run(commit: &str) -> ExitCode {
     let parser = overview::with_grouped_commands(Cli::command());
     let matches = parser.get_matches_from(std::env::args_os().take(1).chain(arguments));
     let cli = Cli::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
+    run_verb(cli, commit)
+}
+
+fn run_verb(cli: Cli, commit: &str) -> ExitCode {
     match cli.verb {
         None => serve::run(cli.config),
         Some(Verb::Serve(args)) => serve::run_as_child(args),
@@ -332,6 +339,7 @@ fn run(commit: &str) -> ExitCode {
         Some(Verb::User(_)) => command("user"),
         Some(Verb::Role(_)) => command("role"),
         Some(Verb::Tenant(_)) => command("tenant"),
+        Some(Verb::Login(_)) => command("login"),
         Some(Verb::Whoami(_)) => command("whoami"),
         Some(Verb::Token(_)) => command("token"),
         Some(Verb::Quota(_)) => command("quota"),

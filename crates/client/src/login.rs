@@ -12,6 +12,7 @@ use transport::tls::ClientTls;
 use transport::web::{WebAddress, without_user};
 
 use super::bearer::{ClientCredentials, Credentials, TokenFile};
+use super::oidc::{LoginFile, Provider, Registration};
 use super::tls::build_tls;
 use super::{Properties, PropertyError};
 
@@ -20,6 +21,11 @@ const ENDPOINT: &str = "sasl.oauthbearer.token.endpoint.url";
 const CLIENT_ID: &str = "sasl.oauthbearer.client.credentials.client.id";
 const CLIENT_SECRET: &str = "sasl.oauthbearer.client.credentials.client.secret";
 const SCOPE: &str = "sasl.oauthbearer.scope";
+/// The settings for `ottla login`, which other clients do not have.
+const ISSUER: &str = "sasl.oauthbearer.issuer.url";
+const TOKEN_TYPE: &str = "sasl.oauthbearer.token.type";
+/// The setting that names the file in which `ottla login` stores its tokens.
+pub const LOGIN_FILE: &str = "sasl.oauthbearer.login.file";
 const SERVICE_NAME: &str = "sasl.kerberos.service.name";
 /// librdkafka's property name.
 const KEYTAB: &str = "sasl.kerberos.keytab";
@@ -63,6 +69,9 @@ pub(super) fn login(properties: &Properties) -> Result<PeerLogin, PropertyError>
 
 /// Kerberos configurations often omit `sasl.mechanism`, because GSSAPI is the default of Java and librdkafka.
 fn default_mechanism(properties: &Properties, module: Option<&LoginModule>) -> Mechanism {
+    if properties.get(ISSUER).is_some() && properties.get("sasl.password").is_none() {
+        return Mechanism::OAuthBearer;
+    }
     let is_kerberos = match module {
         _ if properties.get("sasl.password").is_some() => false,
         Some(module) => module.class() == LOGIN_MODULE,
@@ -81,17 +90,62 @@ fn kerberos(properties: &Properties, module: Option<&LoginModule>) -> Result<Pee
     Ok(PeerLogin::Kerberos(Initiator::new(credentials)))
 }
 
-fn bearer(properties: &Properties, module: Option<&LoginModule>) -> Result<BearerLogin, PropertyError> {
-    let url = properties.get(ENDPOINT).map(str::trim).filter(|url| !url.is_empty()).ok_or_else(|| {
-        PropertyError(format!(
-            "OAUTHBEARER needs a token: set {ENDPOINT} to file:///path/of/the/token, or to your identity \
-             provider's token endpoint, such as https://example.com/oauth2/token"
-        ))
+/// Returns the file of `ottla login`, or `None` if the settings name no identity provider.
+///
+/// # Errors
+/// A setting is missing or invalid.
+pub fn login_file(properties: &Properties) -> Result<Option<LoginFile>, PropertyError> {
+    let first = |keys: &[&str]| properties.first(keys).map(str::trim).filter(|value| !value.is_empty());
+    let Some(issuer) = first(&[ISSUER]) else { return Ok(None) };
+    let address = WebAddress::parse(issuer).filter(|_| !issuer.contains('@'));
+    let address = address.ok_or_else(|| {
+        PropertyError(format!("{ISSUER} = {}: expected https://host/path", config::redact_urls(issuer)))
     })?;
-    let tokens: Arc<dyn TokenSource> = match url.strip_prefix("file:") {
+    let needed = |keys: &[&str], what: &str| {
+        first(keys).ok_or_else(|| PropertyError(format!("{ISSUER} needs {what}")))
+    };
+    let uses_id_token = match first(&[TOKEN_TYPE]) {
+        None | Some("access") => false,
+        Some("id") => true,
+        Some(other) => return Err(PropertyError(format!("{TOKEN_TYPE} = {other}: expected access or id"))),
+    };
+    let registration = Registration {
+        issuer: issuer.to_owned(),
+        client_id: needed(&[CLIENT_ID, "sasl.oauthbearer.client.id"], "sasl.oauthbearer.client.id")?
+            .to_owned(),
+        client_secret: first(&[CLIENT_SECRET, "sasl.oauthbearer.client.secret"])
+            .map(|secret| Secret(secret.to_owned())),
+        scope: first(&[SCOPE]).unwrap_or("openid").to_owned(),
+        uses_id_token,
+        tls: address.is_tls().then(|| endpoint_tls(properties, None)).transpose()?,
+    };
+    let path = needed(
+        &[LOGIN_FILE],
+        &format!("a place for the tokens of `ottla login`: use a profile, or set {LOGIN_FILE}"),
+    )?;
+    Ok(Some(LoginFile { provider: Arc::new(Provider::new(registration)), path: path.into() }))
+}
+
+fn token_source(
+    properties: &Properties,
+    module: Option<&LoginModule>,
+) -> Result<Arc<dyn TokenSource>, PropertyError> {
+    let Some(url) = properties.get(ENDPOINT).map(str::trim).filter(|url| !url.is_empty()) else {
+        return Ok(Arc::new(login_file(properties)?.ok_or_else(|| {
+            PropertyError(format!(
+                "OAUTHBEARER needs a token: set {ENDPOINT} to file:///path/of/the/token, or to your identity \
+                 provider's token endpoint, such as https://example.com/oauth2/token; or set {ISSUER} for `ottla login`"
+            ))
+        })?));
+    };
+    Ok(match url.strip_prefix("file:") {
         Some(path) => Arc::new(TokenFile(PathBuf::from(format!("/{}", path.trim_start_matches('/'))))),
         None => Arc::new(client_credentials(url, properties, module)?),
-    };
+    })
+}
+
+fn bearer(properties: &Properties, module: Option<&LoginModule>) -> Result<BearerLogin, PropertyError> {
+    let tokens = token_source(properties, module)?;
     let mut extensions: Vec<(String, String)> = Vec::new();
     if let Some(module) = module {
         extensions.extend(module.extensions().map(|(name, value)| (name.to_owned(), value.to_owned())));

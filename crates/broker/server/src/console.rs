@@ -16,7 +16,7 @@ use axum::http::StatusCode;
 use axum::{Extension, Router};
 use config::listeners::host_and_port;
 use config::{BROKER, ClientAuth, Config, Listener, SaslConfig, TlsConfig, keys};
-use console::{AccessControl, Arrival, Console, Options, PeerAddress};
+use console::{AccessControl, Arrival, Console, Options, PeerAddress, SignOnOptions};
 use http_listeners::accept::{Service, accept_loop};
 use http_listeners::bind::{BoundListener, HttpBindError, listen};
 use network::peer::PeerSecurity;
@@ -158,12 +158,18 @@ fn options(
     let has_tls = way_in.as_ref().is_some_and(|listener| listener.protocol.has_tls());
     let advertised = advertised_by(bound_listener);
     let for_clients = advertised_by(find(config.console_client_listener().as_ref()));
-    let (security, mechanisms) =
+    let (mut security, mechanisms) =
         way_in.map(|listener| run_blocking(|| entrance(config, &listener))).unwrap_or_default();
+    let sign_on = run_blocking(|| sign_on(config))
+        .inspect_err(|reason| security.refusal = Some(reason.as_str().into()))
+        .unwrap_or_default();
     let mut names: Vec<String> =
         bound_listeners.iter().map(|bound_listener| bound_listener.host.to_string()).collect();
     names.extend(config.console_listener().map(|(host, _)| host));
     names.extend(config.get_list(keys::OTTLA_CONSOLE_HOST_NAMES));
+    let sign_on_host =
+        sign_on.as_ref().and_then(|(sign_on, _)| sign_on.origin.split("://").nth(1)?.split(':').next());
+    names.extend(sign_on_host.map(str::to_owned));
     Options {
         // With TLS, use the advertised name, which the certificate is issued for.
         bootstrap: match bound_listener {
@@ -178,6 +184,7 @@ fn options(
             .then(|| config.get_str(keys::OTTLA_AUDIT_TOPIC)),
         security,
         mechanisms,
+        sign_on,
         names,
         port,
         advertised: host_and_port(&for_clients.0, for_clients.1),
@@ -226,13 +233,26 @@ fn entrance(config: &Config, listener: &Listener) -> (PeerSecurity, Vec<Mechanis
     let mut mechanisms: Vec<Mechanism> = with_password.collect();
     // Prefer SCRAM, which does not send the password.
     mechanisms.sort_by_key(|mechanism| *mechanism == Mechanism::Plain);
-    if mechanisms.is_empty() {
+    if mechanisms.is_empty() && !matches!(config.console_sign_on(), Ok(Some(_))) {
         return refused(format!(
-            "listener {name} accepts only tokens or Kerberos, but the console authenticates with a password; enable \
-             SCRAM-SHA-512"
+            "listener {name} accepts only tokens or Kerberos; set ottla.console.oidc.client.id for single sign-on, or enable \
+             SCRAM-SHA-512 for passwords"
         ));
     }
     (security, mechanisms)
+}
+
+/// Returns the settings of single sign-on, with the TLS settings for a provider that uses TLS.
+fn sign_on(config: &Config) -> Result<Option<SignOnOptions>, String> {
+    let Some(sign_on) = config.console_sign_on().map_err(|problem| problem.to_string())? else {
+        return Ok(None);
+    };
+    let tls = sign_on
+        .issuer
+        .starts_with("https:")
+        .then(|| ClientTls::new(sign_on.tls.clone()).map(Arc::new))
+        .transpose();
+    Ok(Some((sign_on, tls.map_err(|error| error.to_string())?)))
 }
 
 /// Returns an address for connecting to a socket that is bound to `address`.

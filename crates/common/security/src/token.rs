@@ -8,7 +8,10 @@
 mod groups;
 mod json;
 
+use base64::Engine as _;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use serde_json::Value;
+use sha2::{Digest as _, Sha256};
 
 use crate::Principal;
 use json::Object;
@@ -181,6 +184,18 @@ impl TokenRules {
     }
 }
 
+/// Returns a token's claims without validating anything. Only for a token that came straight from its issuer, and never to grant access.
+#[must_use]
+pub fn unverified_claims(token: &str) -> Option<Value> {
+    serde_json::from_slice(&json::decode_base64(token.split('.').nth(1)?).ok()?).ok()
+}
+
+/// Returns the `S256` challenge of a PKCE verifier (RFC 7636).
+#[must_use]
+pub fn pkce_challenge(verifier: &str) -> String {
+    URL_SAFE_NO_PAD.encode(Sha256::digest(verifier))
+}
+
 /// Rejects a header that changes the token's meaning in a way that we do not implement (RFC 7515, 4.1.11).
 /// The only known extension is `b64`, which a JWT must leave at its default (RFC 7797, 7).
 fn check_extensions(header: &Object) -> Result<(), TokenFault> {
@@ -192,10 +207,15 @@ fn check_extensions(header: &Object) -> Result<(), TokenFault> {
 
 #[cfg(test)]
 mod tests {
-    use base64::Engine as _;
-    use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-
     use super::*;
+
+    #[test]
+    fn pkce_challenge_is_that_of_rfc_7636() {
+        assert_eq!(
+            pkce_challenge("dBjftJeZ4CVP-mB92K27uhbUJU1p1r_wW1gFWFOEjXk"),
+            "E9Melhoa2OwvFrEMTJguCHaoeK1t8URWbuGJSstw-cM"
+        );
+    }
 
     fn token(claims: &str) -> String {
         let encode = |text: &str| URL_SAFE_NO_PAD.encode(text);

@@ -16,6 +16,7 @@ const PUBLIC: &str = "bootstrap.servers client.id request.timeout.ms security.pr
     sasl.mechanism sasl.username sasl.kerberos.keytab sasl.kerberos.principal sasl.kerberos.service.name \
     sasl.oauthbearer.token.endpoint.url sasl.oauthbearer.client.id sasl.oauthbearer.client.credentials.client.id \
     sasl.oauthbearer.scope sasl.oauthbearer.header.urlencode \
+    sasl.oauthbearer.issuer.url sasl.oauthbearer.token.type sasl.oauthbearer.login.file \
     schema.registry.url bearer.auth.issuer.endpoint.url bearer.auth.client.id bearer.auth.scope";
 
 /// The other settings that the commands read: secrets, and PEM text.

@@ -10,7 +10,7 @@ use std::time::Duration;
 use clap::Args;
 use client::{Cluster, Properties};
 
-use super::connection::{Connection, read_properties};
+use super::connection::{Connection, read_properties, with_login_file};
 use super::ui::{Failure, Outcome, Output, clear_screen, confirm};
 use super::unknown_topics;
 use super::words::parse_span;
@@ -97,6 +97,7 @@ impl Common {
                 "specify the brokers of the other cluster: bootstrap.servers is not set".to_owned(),
             ));
         }
+        let properties = with_login_file(properties, config.map(PathBuf::as_path));
         Ok(Arc::new(Cluster::new(self.connection.options_from(&properties)?)))
     }
 

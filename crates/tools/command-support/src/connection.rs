@@ -41,9 +41,16 @@ pub struct Settings {
     pub properties: Properties,
     /// The source of each key's value, such as `profile prod`.
     pub sources: BTreeMap<String, String>,
+    /// The file of `--config`, or else that of the profile.
+    file: Option<PathBuf>,
 }
 
 impl Settings {
+    /// Returns the properties for a client, with the default place for the tokens of `ottla login`.
+    pub fn for_client(self) -> Properties {
+        with_login_file(self.properties, self.file.as_deref())
+    }
+
     fn add(&mut self, source: &str, layer: Properties) {
         self.sources.extend(layer.iter().map(|(key, _)| (key.to_owned(), source.to_owned())));
         self.properties.extend(layer);
@@ -61,6 +68,7 @@ impl Connection {
         let mut merged = Settings::default();
         if let Some(name) = self.profile.clone().or_else(saved_profiles::current_name) {
             merged.add(&format!("profile {name}"), saved_profiles::load(&name)?);
+            merged.file = Some(saved_profiles::path_of(&name)?);
         }
         let environment = ["OTTLA_BROKERS", "KAFKA_BROKERS"]
             .into_iter()
@@ -74,6 +82,7 @@ impl Connection {
         if let Some(path) = &self.config {
             given = read_properties(path)?;
             merged.add(&format!("--config {}", path.display()), given.clone());
+            merged.file = Some(path.clone());
         }
         let typed = self.properties.iter().map(|setting| {
             client_settings::split(setting).ok_or_else(|| {
@@ -94,7 +103,7 @@ impl Connection {
 
     /// Returns the options of a client, and warns of settings that seem misspelled unless `is_quiet`.
     pub fn options(&self, is_quiet: bool) -> Result<ClientOptions, Failure> {
-        let properties = self.settings()?.properties;
+        let properties = self.settings()?.for_client();
         if !is_quiet {
             client_settings::warn_of_misspellings(&properties);
         }
@@ -107,6 +116,14 @@ impl Connection {
         let options = options.map_err(|error| Failure::usage(error.to_string()))?;
         Ok(ClientOptions { request_timeout: self.timeout.max(Duration::from_millis(1)), ..options })
     }
+}
+
+/// Unless the settings say otherwise, the tokens of `ottla login` are stored beside the `file` that has the settings.
+pub fn with_login_file(mut properties: Properties, file: Option<&Path>) -> Properties {
+    if let Some(file) = file.filter(|_| properties.get(client::LOGIN_FILE).is_none()) {
+        properties.set(client::LOGIN_FILE, &saved_profiles::tokens_beside(file).to_string_lossy());
+    }
+    properties
 }
 
 pub fn read_properties(path: &Path) -> Result<Properties, Failure> {

@@ -19,7 +19,11 @@ fn directory() -> Result<PathBuf, Failure> {
     Ok(base.join("ottla").join("profiles"))
 }
 
-fn path_of(name: &str) -> Result<PathBuf, Failure> {
+pub(crate) fn tokens_beside(settings: &Path) -> PathBuf {
+    settings.with_added_extension("tokens")
+}
+
+pub fn path_of(name: &str) -> Result<PathBuf, Failure> {
     let is_fit = |c: char| c.is_ascii_alphanumeric() || matches!(c, '-' | '_');
     if name.is_empty() || !name.chars().all(is_fit) {
         return Err(Failure::usage(format!(
@@ -129,6 +133,10 @@ pub fn clear() -> Result<(), Failure> {
 pub fn delete(name: &str) -> Result<(), Failure> {
     load(name)?;
     let path = path_of(name)?;
+    let tokens = tokens_beside(&path);
+    if tokens.exists() {
+        fs::remove_file(&tokens).map_err(failed(&tokens))?;
+    }
     fs::remove_file(&path).map_err(failed(&path))?;
     if current_name().as_deref() == Some(name) { clear() } else { Ok(()) }
 }

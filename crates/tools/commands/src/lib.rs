@@ -20,6 +20,7 @@ mod doctor;
 mod feature;
 mod group;
 mod import;
+mod login;
 mod mirror;
 mod modes;
 mod partition;
@@ -59,7 +60,7 @@ use ui::Output;
 pub use ui::{Column, Failure, Outcome, col, escape};
 pub use words::with_units;
 
-const NOUNS: [&str; 29] = [
+const NOUNS: [&str; 30] = [
     "topic",
     "produce",
     "consume",
@@ -77,6 +78,7 @@ const NOUNS: [&str; 29] = [
     "role",
     "tenant",
     "whoami",
+    "login",
     "token",
     "quota",
     "partition",
@@ -119,6 +121,7 @@ pub fn run(noun: &'static str, arguments: impl IntoIterator<Item = OsString>) ->
         "user" => verbs(noun, &arguments, user::run),
         "role" => verbs(noun, &arguments, role::run),
         "tenant" => verbs(noun, &arguments, tenant::run),
+        "login" => verb(noun, &arguments, login::run),
         "whoami" => verb(noun, &arguments, role::who_am_i),
         "token" => verbs(noun, &arguments, token::run),
         "quota" => verbs(noun, &arguments, quota::run),
@@ -161,6 +164,7 @@ pub fn command(noun: &str) -> Option<Command> {
         "user" => user::UserVerb::augment_subcommands(command),
         "role" => role::RoleVerb::augment_subcommands(command),
         "tenant" => tenant::TenantVerb::augment_subcommands(command),
+        "login" => login::LoginArgs::augment_args(command),
         "whoami" => role::PlainArgs::augment_args(command),
         "token" => token::TokenVerb::augment_subcommands(command),
         "quota" => quota::QuotaVerb::augment_subcommands(command),

@@ -106,7 +106,9 @@ fn create(args: &CreateArgs) -> Result<(), Failure> {
     let typed = client_settings::from_arguments(&args.settings, &properties)?;
     properties.extend(paths::absolute(&typed, None)?);
     client_settings::warn_of_misspellings(&properties);
-    client::ClientOptions::from_properties(&properties).map_err(|error| Failure::usage(error.to_string()))?;
+    let for_client =
+        crate::connection::with_login_file(properties.clone(), Some(&saved_profiles::path_of(&args.name)?));
+    client::ClientOptions::from_properties(&for_client).map_err(|error| Failure::usage(error.to_string()))?;
     let path = saved_profiles::save(&args.name, &properties)?;
     print_stderr(&format!("saved profile {} in {}", args.name, path.display()));
     Ok(())

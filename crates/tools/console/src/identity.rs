@@ -6,13 +6,16 @@ use std::sync::Arc;
 use security::{Mechanism, Principal};
 use tokio::time::Instant;
 
+use crate::bearer::Bearer;
 use crate::browser::Browser;
 use crate::options::Options;
 
 #[derive(Debug)]
 pub(crate) struct Identity {
-    pub(crate) principal: Arc<Principal>,
+    principal: Arc<Principal>,
     pub(crate) browser: Browser,
+    /// The token of a user who has signed on.
+    pub(crate) bearer: Option<Arc<Bearer>>,
     /// `None` if no authentication is required.
     login: Option<Login>,
 }
@@ -43,14 +46,24 @@ pub(crate) enum Refusal {
 
 impl Identity {
     pub(crate) fn anonymous(browser: Browser) -> Self {
-        Self { principal: Principal::anonymous(), browser, login: None }
+        Self { principal: Principal::anonymous(), browser, bearer: None, login: None }
     }
 
     /// Call this before the password is verified, so that a concurrent change of it ends the session.
     pub(crate) fn of_user(options: &Options, name: &str, mechanism: Mechanism, browser: Browser) -> Self {
         let credential_version = options.access.credential_version(name, mechanism);
         let login = Login { mechanism, credential_version, at: Instant::now() };
-        Self { principal: Arc::new(Principal::user(name)), browser, login: Some(login) }
+        Self { principal: Arc::new(Principal::user(name)), browser, bearer: None, login: Some(login) }
+    }
+
+    pub(crate) fn of_bearer(options: &Options, bearer: &Arc<Bearer>, browser: Browser) -> Self {
+        let user = Self::of_user(options, &bearer.principal().name, Mechanism::OAuthBearer, browser);
+        Self { bearer: Some(Arc::clone(bearer)), ..user }
+    }
+
+    /// Returns the principal with its current groups.
+    pub(crate) fn principal(&self) -> Arc<Principal> {
+        self.bearer.as_ref().map_or_else(|| Arc::clone(&self.principal), |bearer| bearer.principal())
     }
 
     /// Returns the user name, or `None` if no authentication is required.
@@ -58,11 +71,12 @@ impl Identity {
         self.login.as_ref().map(|_| &*self.principal.name)
     }
 
-    /// Returns whether the session is too old, or its credential has been changed or deleted. Brokers do not
+    /// Returns whether the session is too old, or its credential has expired, or been changed or deleted. Brokers do not
     /// close a connection for that.
     pub(crate) fn has_ended(&self, options: &Options) -> bool {
         self.login.as_ref().is_some_and(|login| {
             login.at.elapsed() >= options.session_max
+                || self.bearer.as_ref().is_some_and(|bearer| bearer.current().is_none())
                 || options.access.credential_version(&self.principal.name, login.mechanism)
                     != login.credential_version
         })
@@ -74,7 +88,7 @@ impl Identity {
             return Err(Refusal::SessionEnded);
         }
         check_address(options, self.browser)?;
-        if self.browser.is_hidden && options.access.depends_on_address(&self.principal) {
+        if self.browser.is_hidden && options.access.depends_on_address(&self.principal()) {
             return Err(Refusal::HiddenBy(self.browser.address));
         }
         Ok(())

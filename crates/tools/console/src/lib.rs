@@ -6,7 +6,7 @@
 //!
 //! ```text
 //! browser ──▶ guard ──▶ routes ──┬─▶ assets    HTML, CSS and JavaScript embedded in the binary
-//!                                ├─▶ sessions  user authentication
+//!                                ├─▶ sessions  user authentication, by password or sign_on
 //!                                ├─▶ changes   preview a change, then apply exactly that
 //!                                └─▶ pages/*   query the brokers and return JSON
 //! ```
@@ -18,6 +18,7 @@ mod answer;
 mod arrival;
 mod ask;
 mod assets;
+mod bearer;
 mod body;
 mod browser;
 mod changes;
@@ -42,6 +43,7 @@ mod reading;
 mod recorded;
 mod routes;
 mod sessions;
+mod sign_on;
 mod text;
 mod topology;
 mod user;
@@ -50,5 +52,5 @@ pub use access::AccessControl;
 pub use arrival::Arrival;
 pub use browser::PeerAddress;
 pub use host::{Host, OwnerUnavailable, SessionAction};
-pub use options::Options;
+pub use options::{Options, SignOnOptions};
 pub use routes::Console;

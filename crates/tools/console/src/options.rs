@@ -3,12 +3,17 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use config::SignOnConfig;
 use model::Millis;
 use security::Mechanism;
 use security::acl::HostPattern;
 use transport::peer::PeerSecurity;
+use transport::tls::ClientTls;
 
 use crate::access::AccessControl;
+
+/// The settings of single sign-on, and the TLS settings for its provider.
+pub type SignOnOptions = (SignOnConfig, Option<Arc<ClientTls>>);
 
 /// The cluster's address, and the ways in which the console may be reached.
 #[derive(Clone, Debug)]
@@ -19,8 +24,9 @@ pub struct Options {
     pub bootstrap_advertised: (String, u16),
     /// TLS settings for connections to brokers, if they use TLS.
     pub security: PeerSecurity,
-    /// SASL mechanisms for authenticating users. Empty if no authentication is required.
+    /// SASL mechanisms for users with a password.
     pub mechanisms: Vec<Mechanism>,
+    pub sign_on: Option<SignOnOptions>,
     /// This machine's host names, other than `localhost` and its IP addresses.
     pub names: Vec<String>,
     /// The console's own port. The session cookie is named after it, because browsers send cookies to all
@@ -45,6 +51,6 @@ pub struct Options {
 impl Options {
     #[must_use]
     pub fn requires_authentication(&self) -> bool {
-        !self.mechanisms.is_empty()
+        !self.mechanisms.is_empty() || self.sign_on.is_some()
     }
 }

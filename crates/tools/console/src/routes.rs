@@ -29,6 +29,7 @@ use crate::parameters::{Parameters, segments};
 use crate::password::Password;
 use crate::reading::FetchPosition;
 use crate::sessions::Sessions;
+use crate::sign_on::SignOn;
 use crate::user::User;
 use crate::{body, changes};
 
@@ -40,6 +41,7 @@ pub struct Console {
     options: Arc<Options>,
     guard: Guard,
     sessions: Arc<Sessions>,
+    sign_on: Option<SignOn>,
     memory: Arc<Memory>,
 }
 
@@ -50,6 +52,7 @@ impl Console {
         Arc::new(Self {
             guard: Guard::new(&options.names),
             sessions: Sessions::start(Arc::clone(&options), host, Arc::clone(&memory)),
+            sign_on: options.sign_on.as_ref().map(|(config, tls)| SignOn::new(config, tls.clone())),
             memory,
             options,
         })
@@ -93,6 +96,7 @@ impl Console {
             ["assets", file @ ..] => {
                 asset(&file.join("/"), self.options.version, &parts.headers).ok_or_else(not_found)
             }
+            ["sso", step] if parts.method == Method::GET => Box::pin(self.sign_on(step, parts)).await,
             [API, path @ ..] => self.api(path, parts, body).await,
             path if wants_json(&parts.headers) || parts.method != Method::GET => {
                 self.api(path, parts, body).await
@@ -101,14 +105,32 @@ impl Console {
         }
     }
 
-    async fn api(&self, path: &[&str], parts: &Parts, body: Body) -> Result<Response, Failure> {
-        let headers = &parts.headers;
+    fn browser(&self, parts: &Parts) -> Result<Browser, Failure> {
         let no_peer = || {
             Failure::new(StatusCode::INTERNAL_SERVER_ERROR, "internal error: the client's address is missing")
         };
         let PeerAddress(peer) = *parts.extensions.get().ok_or_else(no_peer)?;
-        let browser = Browser::of(peer, headers, &self.options.trusted_proxies);
+        Ok(Browser::of(peer, &parts.headers, &self.options.trusted_proxies))
+    }
+
+    async fn sign_on(&self, step: &str, parts: &Parts) -> Result<Response, Failure> {
+        let query = Parameters::parse(parts.uri.query().unwrap_or_default())?;
+        match (&self.sign_on, step) {
+            (Some(sign_on), "start") => Ok(sign_on.start(&self.sessions, &query).await),
+            (Some(sign_on), "callback") => Ok(sign_on
+                .finish(&self.sessions, (&parts.headers, &query), self.browser(parts)?, arrival(parts))
+                .await),
+            _ => Err(not_found()),
+        }
+    }
+
+    async fn api(&self, path: &[&str], parts: &Parts, body: Body) -> Result<Response, Failure> {
+        let (headers, browser) = (&parts.headers, self.browser(parts)?);
         match (&parts.method, path) {
+            (&Method::GET, ["login"]) => {
+                let methods = json!({ "password": !self.options.mechanisms.is_empty(), "signOn": self.sign_on.as_ref().map(SignOn::start_url) });
+                return Ok(respond(StatusCode::OK, &methods));
+            }
             (&Method::POST, ["login"]) => {
                 let Login { user, password } = parse(&body::receive_login(body).await?)?;
                 let cookie = self.sessions.log_in(&user, &password.0, browser, arrival(parts)).await?;

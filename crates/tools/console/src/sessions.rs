@@ -5,8 +5,10 @@
 //!
 //! The broker on which the user logged in owns the session. Another broker asks the owner at each request, so a load
 //! balancer may choose any broker, and a logout applies to all. The owner answers with the credentials, encrypted
-//! with a key that only the cookie has, so brokers need no shared secret.
+//! with a key that only the cookie has, so brokers need no shared secret. For a user who has signed on, the credential is the
+//! current bearer token, which only the owner refreshes.
 
+mod signed_on;
 mod token;
 
 use std::cmp::Reverse;
@@ -22,7 +24,7 @@ use model::BrokerId;
 use parking_lot::Mutex;
 use security::Mechanism;
 use supervisor::spawn_restarting;
-use tokio::sync::Semaphore;
+use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::time::Instant;
 use transport::peer::PeerLogin;
 
@@ -34,7 +36,7 @@ use crate::identity::{Identity, check_address};
 use crate::memory::Memory;
 use crate::options::Options;
 use crate::user::User;
-use token::{Credentials, Token};
+use token::{BearerKey, Credentials, Token};
 
 /// Idle time after which a session expires.
 const IDLE_MAX: Duration = Duration::from_hours(8);
@@ -70,6 +72,8 @@ enum Ownership {
     Anonymous,
     /// The user logged in here. Other brokers get these sealed credentials.
     Owned(Vec<u8>),
+    /// The user signed on here. Other brokers get the current bearer token, sealed with this key.
+    SignedOn(BearerKey),
     Borrowed(BrokerId),
 }
 
@@ -131,6 +135,11 @@ impl Sessions {
             self.open.lock().remove(&id);
             return Ok(None);
         };
+        if let Some(key) = token.bearer_key(browser).filter(|_| self.options.sign_on.is_some())
+            && let Some(bearer) = key.open(&sealed)
+        {
+            return Ok(self.resume_borrowed_bearer(token, (key, bearer), browser));
+        }
         Ok(self.resume(&id, browser).or_else(|| self.begin_borrowed(token, sealed, browser)))
     }
 
@@ -145,13 +154,17 @@ impl Sessions {
     pub(crate) fn lend(&self, id: &str, action: SessionAction) -> Option<Vec<u8>> {
         let mut open = self.open.lock();
         let session = open.get_mut(id).filter(|session| !self.has_ended(session))?;
-        let Ownership::Owned(sealed) = &session.ownership else { return None };
+        let sealed = match &session.ownership {
+            Ownership::Owned(sealed) => sealed.clone(),
+            Ownership::SignedOn(key) => key.seal(session.user.identity.bearer.as_ref()?.current()?)?,
+            Ownership::Anonymous | Ownership::Borrowed(_) => return None,
+        };
         match action {
             SessionAction::Use => session.used = Instant::now(),
             SessionAction::Check => {}
             SessionAction::End => return open.remove(id).and(None),
         }
-        Some(sealed.clone())
+        Some(sealed)
     }
 
     /// Removes the sessions that have ended, here or on their owner.
@@ -185,6 +198,17 @@ impl Sessions {
         is_idle || session.user.identity.has_ended(&self.options)
     }
 
+    /// Counts a login as pending until the result is dropped.
+    pub(crate) fn admit_login(&self) -> Result<SemaphorePermit<'_>, Failure> {
+        let too_many = |_| {
+            Failure::new(
+                StatusCode::TOO_MANY_REQUESTS,
+                "too many logins are in progress; try again in a moment",
+            )
+        };
+        self.pending_logins.try_acquire().map_err(too_many)
+    }
+
     /// Verifies the credentials against a broker, and returns the cookie of a new session.
     pub(crate) async fn log_in(
         &self,
@@ -194,14 +218,12 @@ impl Sessions {
         arrival: Arrival,
     ) -> Result<HeaderValue, Failure> {
         check_address(&self.options, browser)?;
-        let _pending = self.pending_logins.try_acquire().map_err(|_| {
-            Failure::new(
-                StatusCode::TOO_MANY_REQUESTS,
-                "too many logins are in progress; try again in a moment",
-            )
-        })?;
+        let _pending = self.admit_login()?;
         let _turn = self.logins.acquire().await;
-        let mut refusal = Failure::bad("this console does not require authentication");
+        let mut refusal = Failure::bad(match self.options.sign_on {
+            Some(_) => "this console accepts no passwords; use single sign-on",
+            None => "this console does not require authentication",
+        });
         for &mechanism in &self.options.mechanisms {
             let user = self.new_user(name, password, mechanism, browser);
             // Request no topics, to keep the response small.
@@ -236,6 +258,10 @@ impl Sessions {
         let token = Token::random(self.host.id());
         let sealed = token.seal(credentials, user.identity.browser).unwrap_or_default();
         self.insert(token.id(), user, Ownership::Owned(sealed));
+        self.session_cookie(&token, arrival)
+    }
+
+    fn session_cookie(&self, token: &Token, arrival: Arrival) -> HeaderValue {
         // `Secure` stops the browser from sending the cookie without TLS.
         self.cookie(&token.to_string(), if arrival == Arrival::Encrypted { "; Secure" } else { "" })
     }
@@ -264,11 +290,16 @@ impl Sessions {
     }
 
     fn token(&self, headers: &HeaderMap) -> Option<Token> {
-        let cookies = headers.get_all(header::COOKIE).into_iter().filter_map(|value| value.to_str().ok());
-        let mut pairs =
-            cookies.flat_map(|cookies| cookies.split(';')).filter_map(|pair| pair.trim().split_once('='));
-        pairs.find(|(name, _)| *name == self.cookie_name()).and_then(|(_, token)| Token::parse(token))
+        cookie(headers, &self.cookie_name()).and_then(Token::parse)
     }
+}
+
+/// Returns the value of a request's cookie.
+pub(crate) fn cookie<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {
+    let cookies = headers.get_all(header::COOKIE).into_iter().filter_map(|value| value.to_str().ok());
+    let mut pairs =
+        cookies.flat_map(|cookies| cookies.split(';')).filter_map(|pair| pair.trim().split_once('='));
+    pairs.find(|(known, _)| *known == name).map(|(_, value)| value)
 }
 
 /// Returns the least recently used session of the user who has the most. Scripts log in on every run and never
@@ -346,6 +377,7 @@ mod tests {
                 audit_topic: None,
                 security: PeerSecurity::default(),
                 mechanisms: vec![Mechanism::Plain],
+                sign_on: None,
                 names: Vec::new(),
                 port: 0,
                 advertised: String::new(),

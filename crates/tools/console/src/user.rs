@@ -42,7 +42,7 @@ impl User {
         identity: Identity,
         login: Option<PeerLogin>,
     ) -> Self {
-        let introducer = options.access.introducer(&identity.principal, identity.browser.address);
+        let introducer = options.access.introducer(&identity.principal(), identity.browser.address);
         let security = PeerSecurity { login: login.map(Arc::new), introducer, ..options.security.clone() };
         Self {
             name: identity.name().map(ToOwned::to_owned),
@@ -74,7 +74,8 @@ impl User {
 
     /// Clears the cached data if it was read with other permissions than the user has now.
     pub(crate) fn clear_stale_timestamps(&self) {
-        self.lag_timestamps.clear_unless_read_with(self.options.access.acl_version(&self.identity.principal));
+        self.lag_timestamps
+            .clear_unless_read_with(self.options.access.acl_version(&self.identity.principal()));
     }
 
     /// Returns a client with its own connections. A broker answers a connection's requests in order, so a

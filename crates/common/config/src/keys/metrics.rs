@@ -40,6 +40,17 @@ config_keys! {
     /// IP addresses or CIDR ranges of the reverse proxies in front of the console. Only their X-Forwarded-For
     /// header is used as the browser's address, for ACLs and the audit log.
     OTTLA_CONSOLE_TRUSTED_PROXIES = "ottla.console.trusted.proxies", list().default("").low();
+    /// The console's client id at an OpenID Connect provider. It enables single sign-on. The provider is the
+    /// sasl.oauthbearer.expected.issuer of the console's broker listener.
+    OTTLA_CONSOLE_OIDC_CLIENT_ID = "ottla.console.oidc.client.id", string().medium();
+    /// The console's client secret, unless the provider has it as a public client.
+    OTTLA_CONSOLE_OIDC_CLIENT_SECRET = "ottla.console.oidc.client.secret", password().medium();
+    /// The URL under which browsers open the console, followed by /sso/callback. Register it with the provider.
+    OTTLA_CONSOLE_OIDC_REDIRECT_URI = "ottla.console.oidc.redirect.uri", string().medium();
+    /// The scopes that the console requests, separated by spaces. Some providers issue a refresh token only with offline_access.
+    OTTLA_CONSOLE_OIDC_SCOPE = "ottla.console.oidc.scope", string().default("openid").low();
+    /// The token that the console presents to the brokers: access, or id if the provider's access tokens are not JWTs.
+    OTTLA_CONSOLE_OIDC_TOKEN = "ottla.console.oidc.token", string().default("access").one_of(&["access", "id"]).low();
     /// How often the broker writes metrics for Cruise Control to __CruiseControlMetrics; 0 disables this.
     /// Cruise Control's own reporter uses 60000.
     OTTLA_CRUISE_CONTROL_INTERVAL_MS = "ottla.cruise.control.interval.ms", long().default("0").at_least(0).low();

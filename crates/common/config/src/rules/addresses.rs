@@ -13,6 +13,7 @@ pub(super) fn check(config: &Config, problems: &mut Vec<Problem>) {
     problems.extend(crate::MetricsAccess::new(config).err());
     problems.extend(console_problem(config));
     problems.extend(config.console_trusted_proxies().err());
+    problems.extend(config.console_sign_on().err());
     problems.extend(HttpEndpoint::ALL.iter().filter_map(|endpoint| http_endpoint_problem(config, endpoint)));
 }
 

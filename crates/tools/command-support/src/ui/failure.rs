@@ -83,7 +83,9 @@ impl From<ClientError> for Failure {
                 ),
             ),
             // These messages include the fix.
-            ClientError::Unreachable { reason, .. } if reason.contains("Kerberos") => {
+            ClientError::Unreachable { reason, .. }
+                if reason.contains("Kerberos") || reason.contains("`ottla login`") =>
+            {
                 (ErrorCode::SaslAuthenticationFailed.name(), None)
             }
             ClientError::Unreachable { reason, .. }

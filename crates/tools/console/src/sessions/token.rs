@@ -1,15 +1,17 @@
 //! The value of a session cookie, and the credentials that only it can decrypt.
 
 use std::fmt;
+use std::sync::Arc;
 
 use aws_lc_rs::aead::{AES_256_GCM, Aad, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use aws_lc_rs::digest::{Digest, SHA256, digest};
+use config::Secret;
 use model::BrokerId;
 use serde::{Deserialize, Serialize};
 
 use crate::browser::Browser;
 
-/// A key encrypts only one message, so the nonce can be constant.
+/// The key for a password encrypts only one message, so the nonce can be constant.
 const NONCE: [u8; NONCE_LEN] = [0; NONCE_LEN];
 
 /// Identifies a session. Brokers store and exchange only its [`Self::id`].
@@ -57,11 +59,51 @@ impl Token {
     }
 
     fn key(&self) -> Option<LessSafeKey> {
-        UnboundKey::new(&AES_256_GCM, self.derive("key").as_ref()).ok().map(LessSafeKey::new)
+        self.key_for("key")
+    }
+
+    /// Returns the key for the bearer tokens of a user who has signed on at this browser.
+    pub(super) fn bearer_key(&self, browser: Browser) -> Option<BearerKey> {
+        Some(BearerKey { key: Arc::new(self.key_for("bearer")?), browser })
+    }
+
+    fn key_for(&self, purpose: &str) -> Option<LessSafeKey> {
+        UnboundKey::new(&AES_256_GCM, self.derive(purpose).as_ref()).ok().map(LessSafeKey::new)
     }
 
     fn derive(&self, purpose: &str) -> Digest {
         digest(&SHA256, format!("{purpose} {self}").as_bytes())
+    }
+}
+
+/// Encrypts each new bearer token of one session, so each message starts with a random nonce.
+#[derive(Clone, Debug)]
+pub(super) struct BearerKey {
+    key: Arc<LessSafeKey>,
+    browser: Browser,
+}
+
+impl BearerKey {
+    pub(super) fn seal(&self, bearer: Secret) -> Option<Vec<u8>> {
+        let (nonce, mut bytes): ([u8; NONCE_LEN], _) = (rand::random(), bearer.0.into_bytes());
+        self.key
+            .seal_in_place_append_tag(
+                Nonce::assume_unique_for_key(nonce),
+                associated_data(self.browser),
+                &mut bytes,
+            )
+            .ok()?;
+        Some([&nonce[..], &bytes].concat())
+    }
+
+    pub(super) fn open(&self, sealed: &[u8]) -> Option<Secret> {
+        let (nonce, rest) = sealed.split_first_chunk()?;
+        let mut bytes = rest.to_vec();
+        let opened = self
+            .key
+            .open_in_place(Nonce::assume_unique_for_key(*nonce), associated_data(self.browser), &mut bytes)
+            .ok()?;
+        String::from_utf8(opened.to_vec()).ok().map(Secret)
     }
 }
 
@@ -86,4 +128,15 @@ fn credentials_open_only_with_their_token_and_address() {
     assert_eq!(parsed.open(sealed.clone(), here).unwrap().password, "hunter2");
     assert!(token.open(sealed.clone(), browser([192, 0, 2, 2])).is_none());
     assert!(Token::random(BrokerId(2)).open(sealed, here).is_none());
+}
+
+#[test]
+fn each_bearer_token_is_sealed_with_a_new_nonce() {
+    let browser = |address: [u8; 4]| Browser { address: address.into(), is_hidden: false };
+    let (token, bearer) = (Token::random(BrokerId(2)), Secret("a.b.c".to_owned()));
+    let key = token.bearer_key(browser([192, 0, 2, 1])).unwrap();
+    let [first, second] = [(); 2].map(|()| key.seal(bearer.clone()).unwrap());
+    assert_ne!(first[..NONCE_LEN], second[..NONCE_LEN]);
+    assert_eq!(key.open(&second), Some(bearer));
+    assert_eq!(token.bearer_key(browser([192, 0, 2, 2])).unwrap().open(&second), None);
 }

@@ -198,7 +198,22 @@ function markNavigation() {
   }
 }
 
-function logIn() {
+async function logIn() {
+  const visitId = visit;
+  const methods = await get('/login').catch(() => ({ password: true, signOn: null }));
+  if (visitId !== visit) return;
+  // Only a click starts a sign-on, so that a user who has logged out stays logged out.
+  const signOn = methods.signOn && el('p', null, el('button', {
+    id: 'sign-on', type: 'button', class: 'main', onclick: () => location.assign(`${methods.signOn}?return=${encodeURIComponent(location.pathname + location.search)}`),
+  }, 'Sign in with your company account'));
+  const form = methods.password && passwordForm();
+  document.title = 'Log in · Ottla';
+  document.getElementById('who').replaceChildren();
+  main.replaceChildren(...[el('h1', null, 'Log in'), signOn, form].filter(Boolean));
+  (signOn || form).querySelector('input, button').focus();
+}
+
+function passwordForm() {
   const user = el('input', { name: 'user', autocomplete: 'username', required: true });
   const password = el('input', { name: 'password', type: 'password', autocomplete: 'current-password', required: true });
   const feedback = el('div');
@@ -214,11 +229,9 @@ function logIn() {
       password.select();
     }
   };
-  document.title = 'Log in · Ottla';
-  main.replaceChildren(el('h1', null, 'Log in'), el('form', { class: 'narrow', onsubmit: submit },
+  return el('form', { class: 'narrow', onsubmit: submit },
     el('p', null, 'Use the same SASL user name and password as your Kafka clients. The ACLs of that user decide what you can see and do here.'),
-    field('User', user), field('Password', password), feedback, el('button', { class: 'main' }, 'Log in')));
-  user.focus();
+    field('User', user), field('Password', password), feedback, el('button', { class: 'main' }, 'Log in'));
 }
 
 async function showSession() {
