@@ -49,6 +49,7 @@ mod security {
     mod audited_changes;
     mod authentication;
     mod forwarding;
+    mod teams;
 }
 
 /// Durability, disk failures, backups, and data directories of other versions and of Apache Kafka.

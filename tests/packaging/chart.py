@@ -58,6 +58,17 @@ NODE_PORTS: Values = {
         "broker.rack": "${env:PATH}",
     },
 }
+SIGN_ON: Values = SECURED | {
+    "config": {
+        "listener.name.internal.sasl.enabled.mechanisms": "SCRAM-SHA-512,OAUTHBEARER",
+        "sasl.oauthbearer.jwks.endpoint.url": "https://id.example.com/keys",
+        "sasl.oauthbearer.expected.issuer": "https://id.example.com",
+        "sasl.oauthbearer.expected.audience": "kafka",
+        "ottla.oauth.groups.claim": "groups",
+        "ottla.console.oidc.client.id": "console",
+        "ottla.console.oidc.redirect.uri": "https://kafka.example.com/sso/callback",
+    }
+}
 SINGLE: Values = {"brokers": {"replicas": 1}, "tls": {"interNode": {"enabled": False}}, "registry": {"enabled": False}}
 
 # Invalid values, and a part of the message.
@@ -244,7 +255,7 @@ def main() -> None:
     default, secured, node_ports, single = (render(values) for values in ({}, SECURED, NODE_PORTS, SINGLE))
     with tempfile.TemporaryDirectory() as directory:
         write_secrets(Path(directory))
-        for objects in (default, secured, node_ports, single):
+        for objects in (default, secured, node_ports, single, render(SIGN_ON)):
             check_variant(objects, Path(directory))
     check_defaults(default)
     check_restarts(default, secured)

@@ -69,17 +69,25 @@ impl Tool {
     /// A module of `tests/faults`, which starts its own nodes.
     #[must_use]
     pub fn faults(module: &str) -> Self {
-        let mut tool = Self::with_limit(cache().join("venv/bin/python"), FAULTS_LIMIT_S);
+        Self::module("venv", &format!("faults.{module}"))
+    }
+
+    /// A module of `tests/teams`, which starts its own nodes and identity provider.
+    #[must_use]
+    pub fn teams(module: &str) -> Self {
+        Self::module("venv", &format!("teams.{module}"))
+    }
+
+    fn module(environment: &str, name: &str) -> Self {
+        let mut tool = Self::with_limit(cache().join(environment).join("bin/python"), FAULTS_LIMIT_S);
         tool.command.env("OTTLA_BIN", binary()).current_dir(tests_dir().join(".."));
-        tool.args(["-B", "-m", &format!("tests.faults.{module}")])
+        tool.args(["-B", "-m", &format!("tests.{name}")])
     }
 
     /// A module of `tests/tables`, which starts its own nodes. It has its own Python packages, because Iceberg needs an older DuckDB.
     #[must_use]
     pub fn tables(module: &str) -> Self {
-        let mut tool = Self::with_limit(cache().join("lake/bin/python"), FAULTS_LIMIT_S);
-        tool.command.env("OTTLA_BIN", binary()).current_dir(tests_dir().join(".."));
-        tool.args(["-B", "-m", &format!("tests.tables.{module}")])
+        Self::module("lake", &format!("tables.{module}"))
     }
 
     /// A script of `tests/clients/node`, run with the pinned kafkajs.

@@ -1,0 +1,15 @@
+//! Groups, roles, tenants and single sign-on. `docs/testing.md` lists the runs on demand.
+
+use tests::tool::Tool;
+
+#[test]
+#[ignore = "tier 2: needs python"]
+fn groups_roles_and_tenants_hold_on_every_surface_with_a_dedicated_controller() {
+    Tool::teams("access").succeeds();
+}
+
+#[test]
+#[ignore = "tier 2: needs python"]
+fn sign_on_works_on_any_broker_and_ends_with_the_account() {
+    Tool::teams("sign_on").succeeds();
+}
