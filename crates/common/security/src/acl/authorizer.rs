@@ -112,19 +112,20 @@ impl Authorizer {
             }
             allowing = allowing.or(Some(acl));
         }
-        let mut denying = None;
-        acls.visit_memberships(
-            question.principal,
-            (question.resource_type, question.resource_name),
-            &mut |entries| {
-                for acl in entries.iter().filter(|acl| question.matches_access(acl)) {
-                    let first = if acl.permission == Permission::Deny { &mut denying } else { &mut allowing };
-                    first.get_or_insert(acl);
+        for acl in
+            acls.of_groups_and_roles(question.principal, question.resource_type, question.resource_name)
+        {
+            // Membership is the expensive part, and one ACL that allows is enough.
+            let is_deny = acl.permission == Permission::Deny;
+            if (is_deny || allowing.is_none())
+                && question.matches_access(acl)
+                && acls.roles.is_or_belongs_to(question.principal, &acl.principal)
+            {
+                if is_deny {
+                    return Decision { is_allowed: false, rule: Rule::Acl(Arc::clone(acl)) };
                 }
-            },
-        );
-        if let Some(acl) = denying {
-            return Decision { is_allowed: false, rule: Rule::Acl(Arc::clone(acl)) };
+                allowing = Some(acl);
+            }
         }
         if let Some(acl) = allowing {
             return Decision { is_allowed: true, rule: Rule::Acl(Arc::clone(acl)) };
@@ -155,7 +156,7 @@ impl Authorizer {
         let roles: BTreeSet<&Principal> = acls.roles.of(principal).collect();
         let principals = [principal, &WILDCARD_PRINCIPAL].into_iter().chain(&*principal.groups).chain(roles);
         for patterns in principals.filter_map(|principal| acls.patterns(principal, resource_type)) {
-            let all = patterns.literal().chain(patterns.prefixed()).flat_map(|(_, entries)| &**entries);
+            let all = patterns.values().flat_map(|entries| &**entries);
             for acl in all.filter(|acl| acl.host.matches(host)) {
                 if acl.operation != operation && acl.operation != Operation::All {
                     continue;

@@ -163,26 +163,29 @@ impl AclIndex {
         patterns.into_iter().flat_map(move |patterns| patterns.of(name)).flat_map(|entries| entries.iter())
     }
 
-    /// Calls `visit` with the ACLs that apply to a resource and name one of the client's groups or roles.
-    pub(super) fn visit_memberships<'a>(
-        &'a self,
+    /// Returns ACLs of groups and roles that apply to a resource: those of the client's groups and roles, and possibly others.
+    pub(super) fn of_groups_and_roles(
+        &self,
         client: &Principal,
-        (resource_type, name): (ResourceType, &'a str),
-        visit: &mut dyn FnMut(&'a [Arc<Acl>]),
-    ) {
+        resource_type: ResourceType,
+        name: &str,
+    ) -> Vec<&Arc<Acl>> {
+        let mut found = Vec::new();
         if client.groups.is_empty() && self.roles.count() == 0 {
-            return;
+            return found;
         }
         for by_principal in self.by_type[type_index(resource_type)].by_pattern.of(name) {
             // Usually a pattern has a few principals, and a client may have hundreds of groups. Iterate over the smaller side.
             if by_principal.size() <= client.groups.len() {
-                let own = by_principal.iter().filter(|(named, _)| self.roles.is_or_belongs_to(client, named));
-                own.for_each(|(_, entries)| visit(entries));
+                found.extend(by_principal.values().flat_map(|entries| &**entries));
             } else {
                 let memberships = client.groups.iter().chain(self.roles.of(client));
-                memberships.filter_map(|named| by_principal.get(named)).for_each(|entries| visit(entries));
+                found.extend(
+                    memberships.filter_map(|named| by_principal.get(named)).flat_map(|entries| &**entries),
+                );
             }
         }
+        found
     }
 
     /// Returns an ACL that denies something to the client only because of one of its groups.
