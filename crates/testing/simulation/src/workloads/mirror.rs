@@ -78,6 +78,7 @@ pub(super) async fn prepare(world: Rc<World>) -> Workload {
         ]));
     }
     world.create_topic(TOPIC, PARTITIONS, configs).await;
+    world.is_mirrored.set(true);
     let clusters = Clusters {
         brokers: [world.plan.brokers.clone(), second_cluster::start(&world)],
         copies_schemas: !world.registers_schemas.get() && !world.plan.has_tables && one_in(2),

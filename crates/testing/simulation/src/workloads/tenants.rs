@@ -54,6 +54,8 @@ pub(super) async fn run(world: Rc<World>) -> Workload {
             }
             pause(200..=2_000).await;
         }
+        // While this cluster is a mirror's target, the source decides, so a removed member may return.
+        members.retain(|_, is_member| *is_member || !world.is_mirrored.get());
         on_every_broker(world, async move |cluster| complaint(cluster, &members).await)
     })
 }
