@@ -105,8 +105,8 @@ def sessions_follow_the_provider(cluster: SharedCluster, provider: Provider) -> 
 
 
 def the_command_line_logs_in(cluster: SharedCluster, provider: Provider) -> None:
-    settings = f"-X security.protocol=SASL_PLAINTEXT -X sasl.oauthbearer.issuer.url={provider.url} -X sasl.oauthbearer.client.id=cli"
-    Shell(cluster, []).says(f"profile create work -b {cluster.for_clients} {settings}")
+    settings = f"security.protocol=SASL_PLAINTEXT sasl.oauthbearer.issuer.url={provider.url} sasl.oauthbearer.client.id=cli"
+    Shell(cluster, []).says(f"profile create work bootstrap.servers={cluster.for_clients} {settings}")
     shell, file = Shell(cluster, ["--profile", "work"]), cluster.dir / "ottla/profiles/work.properties.tokens"
 
     def make_refresh_due() -> None:
