@@ -9,7 +9,7 @@ import subprocess
 import sys
 import time
 from pathlib import Path
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from confluent_kafka import KafkaError, KafkaException, TopicCollection
 from confluent_kafka.admin import (
@@ -55,9 +55,9 @@ def random_acl(chance: random.Random) -> Acl:
 def allowed_by_kafka(acls: list[Acl], principals: dict[str, set[str]], is_open: bool) -> set[Permission]:
     # An ACL that applies to none of the users still closes its topics.
     users = [[user for user in NAMES if acl.principal in principals[user]] or ["nobody"] for acl in acls]
-    lines = [["acl", *acl._replace(principal=f"User:{user}")] for acl, named in zip(acls, users) for user in named]
+    lines = {("acl", *acl._replace(principal=f"User:{user}")) for acl, named in zip(acls, users) for user in named}
     questions = list(itertools.product(TOPICS, NAMES, OPERATIONS))
-    text = "".join(" ".join(line) + "\n" for line in [*lines, *(["ask", *question] for question in questions)])
+    text = "".join(" ".join(line) + "\n" for line in [*lines, *(("ask", *question) for question in questions)])
     command = ["java", "-cp", str(kafka_home() / "lib/*"), str(Path(__file__).with_name("KafkaDecisions.java")), str(is_open)]
     answers = subprocess.run(command, input=text, stdout=subprocess.PIPE, text=True, check=True).stdout.split()
     allowed = {question for question, answer in zip(questions, answers, strict=True) if answer == "ALLOWED"}
@@ -66,7 +66,7 @@ def allowed_by_kafka(acls: list[Acl], principals: dict[str, set[str]], is_open: 
 
 
 def allowed_by_ottla(cluster: SharedCluster, user: str, token: str) -> set[Permission]:
-    settings = {"security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "OAUTHBEARER", "oauth_cb": lambda _: (token, time.time() + 3600)}
+    settings: dict[str, Any] = {"security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "OAUTHBEARER", "oauth_cb": lambda _: (token, time.time() + 3600)}
     client, allowed = AdminClient({"bootstrap.servers": cluster.for_clients, **settings}), set[Permission]()
     client.poll(0)
     for topic, future in client.describe_topics(TopicCollection(TOPICS), include_authorized_operations=True).items():
@@ -99,7 +99,8 @@ def compare_once(cluster: SharedCluster, provider: Provider, chance: random.Rand
     expected = allowed_by_kafka(acls, principals, is_open)
     assert actual == expected, f"only Ottla allows {actual - expected}, only Kafka {expected - actual}; {acls=}, {principals=}"
 
-    everything = AclBindingFilter(ResourceType.ANY, None, ResourcePatternType.ANY, None, None, AclOperation.ANY, AclPermissionType.ANY)
+    unset: Any = None
+    everything = AclBindingFilter(ResourceType.ANY, unset, ResourcePatternType.ANY, unset, unset, AclOperation.ANY, AclPermissionType.ANY)
     admin.delete_acls([everything])[everything].result()
     for role, members in roles.items():
         cluster.admin().says(f"role remove {role} {' '.join(members)}")
