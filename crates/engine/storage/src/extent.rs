@@ -15,7 +15,7 @@ pub struct Extent {
     /// A gap that ends after this offset is damage.
     pub(crate) gaps_below: Offset,
     /// It is known to have had a batch that ends here or later.
-    pub(crate) indexed_end: Offset,
+    pub(crate) known_end: Offset,
     /// The log's leader epochs, or none. They are compared from `gaps_below` on: earlier batches may be of another program.
     pub(crate) epochs: LeaderEpochCache,
     /// The number of the log's truncations so far.
@@ -23,12 +23,17 @@ pub struct Extent {
 }
 
 impl Extent {
-    /// Describes the first `bytes` of a segment.
-    pub(crate) fn of_segment(offsets: Range<Offset>, bytes: u64, gaps_below: Offset) -> Self {
+    /// Describes a whole segment of `bytes`.
+    pub(crate) fn of_segment(
+        offsets: Range<Offset>,
+        bytes: u64,
+        gaps_below: Offset,
+        holes_below: Offset,
+    ) -> Self {
         Self {
             segment: offsets.start,
             positions: 0..bytes,
-            indexed_end: offsets.start,
+            known_end: if offsets.end > holes_below { offsets.end } else { offsets.start },
             offsets,
             gaps_below,
             epochs: LeaderEpochCache::default(),

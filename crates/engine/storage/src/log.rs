@@ -99,6 +99,8 @@ pub struct Log {
     gaps: Option<Gaps>,
     /// Every later offset has a batch, except within `gaps`.
     gaps_below: Offset,
+    /// See [`Summary::holes_below`](crate::summary::Summary::holes_below).
+    holes_below: Offset,
     /// A truncation or compaction failed halfway, so the files no longer match the in-memory state.
     failed: bool,
     /// See [`Log::refuse_changes`].
@@ -232,6 +234,7 @@ impl Log {
             gaps,
             // Without a summary, nothing tells which of the gaps are legitimate.
             gaps_below: summary.map_or(log_end_offset, |it| it.gaps_below),
+            holes_below: summary.and_then(|it| it.holes_below).unwrap_or_default(),
             epochs,
             producers,
             stored: files.map(|files| Box::new(Stored::recovered(files, log_end_offset))),
@@ -243,6 +246,7 @@ impl Log {
             is_checkpointed: true,
             tiered,
         };
+        log.accept_unrecorded_holes(opening);
         log.find_emptied_segments()?;
         if !journaled.is_empty() {
             log.is_checkpointed = hint.is_verified(origin);

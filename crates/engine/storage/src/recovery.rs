@@ -121,7 +121,7 @@ pub(crate) enum Origin {
 }
 
 impl Origin {
-    fn is_copy(self) -> bool {
+    pub(crate) fn is_copy(self) -> bool {
         matches!(self, Self::Copy | Self::RefetchableCopy)
     }
 }
@@ -220,6 +220,12 @@ fn recover(
     has_journal: bool,
     now: Millis,
 ) -> Result<Loaded, StorageError> {
+    // The segments of a copy may be newer than its summary.
+    let summary =
+        summary.map(|it| Summary { holes_below: it.holes_below.filter(|_| !origin.is_copy()), ..it });
+    let or_start = |limit: Option<Offset>| {
+        limit.unwrap_or(Offset(i64::MAX)).max(hint.log_start_offset.unwrap_or_default())
+    };
     let files = Files::list(location)?;
     let mut segments = files.segments(location, now)?;
     remove_deleted(&mut segments, hint.log_start_offset.unwrap_or(Offset(0)))?;
@@ -247,8 +253,8 @@ fn recover(
         origin,
         hint,
         rebuilds,
-        gaps_below: summary
-            .map_or(Offset(i64::MAX), |it| it.gaps_below.max(hint.log_start_offset.unwrap_or_default())),
+        gaps_below: or_start(summary.map(|it| it.gaps_below)),
+        holes_below: or_start(summary.map(Summary::holes_below)),
         report: RecoveryReport::default(),
         stored_epochs: LeaderEpochCache::default(),
         gaps: None,
@@ -325,6 +331,7 @@ struct Recovery {
     rebuilds: bool,
     /// See [`Summary::gaps_below`]. Gaps among deleted records do not matter either.
     gaps_below: Offset,
+    holes_below: Offset,
     trusted_below: Offset,
     /// The hint's recovery point, or 0.
     recovery_point: Offset,

@@ -123,8 +123,9 @@ impl Scrubber {
         let flushed = self.dir.flushed_offset(partition).unwrap_or(Offset(0));
         let ends = bases.iter().skip(1).copied().chain([flushed]).map(|end| end.min(flushed));
         let extents = bases.iter().zip(ends).filter(|(base, end)| *end > start.max(**base));
-        let gaps_below = self.dir.summary(partition).map_or(Offset(i64::MAX), |it| it.gaps_below.max(start));
-        extents.map(|(base, end)| Extent::of_segment(*base..end, u64::MAX, gaps_below)).collect()
+        let limits = self.dir.summary(partition).map(|it| [it.gaps_below, it.holes_below()]);
+        let [gaps_below, holes_below] = limits.unwrap_or([Offset(i64::MAX); 2]).map(|it| it.max(start));
+        extents.map(|(base, end)| Extent::of_segment(*base..end, u64::MAX, gaps_below, holes_below)).collect()
     }
 
     /// Examines the suspects of the directory, opening their logs if necessary. `pace` should not throttle: readers may be waiting.

@@ -306,9 +306,12 @@ impl Segment {
         }
     }
 
-    /// Returns an offset up to which the segment once had batches, according to its time index. Unlike a gap, that is evidence in a
-    /// compacted segment too. The next segment begins at `end`.
-    pub(crate) fn indexed_end(&self, end: Offset) -> Result<Offset, StorageError> {
+    /// Returns an offset up to which the segment once had batches. That is `end`, where the next segment begins, unless a hole is
+    /// legitimate there. Then the time index is the only evidence.
+    pub(crate) fn known_end(&self, end: Offset, holes_below: Offset) -> Result<Offset, StorageError> {
+        if end > holes_below {
+            return Ok(end);
+        }
         let last = self.time_index.last().map_err(|error| self.failed(error))?;
         // Zeros are preallocated space.
         Ok(last
@@ -317,8 +320,8 @@ impl Segment {
     }
 
     /// Returns whether the file is empty although it should have batches.
-    pub(crate) fn is_emptied(&self, end: Offset, gaps_below: Offset) -> Result<bool, StorageError> {
-        Ok(self.size == 0 && (end > gaps_below || self.indexed_end(end)? > self.base_offset))
+    pub(crate) fn is_emptied(&self, end: Offset, holes_below: Offset) -> Result<bool, StorageError> {
+        Ok(self.size == 0 && self.known_end(end, holes_below)? > self.base_offset)
     }
 
     pub(crate) fn missing_batches(&self, from: Offset) -> StorageError {

@@ -15,8 +15,18 @@ pub(crate) struct Summary {
     pub(crate) topic_id: Uuid,
     /// Every later offset has a batch. It is durable before a gap is.
     pub(crate) gaps_below: Offset,
+    /// A segment that begins after this offset begins exactly where the batches before it end, even if compaction has left gaps within
+    /// segments. It is durable before a *hole*, a gap between two segments, is. `None` if an earlier release wrote the summary.
+    pub(crate) holes_below: Option<Offset>,
     /// `None` while those files are being changed.
     pub(crate) digest: Option<Digest>,
+}
+
+impl Summary {
+    /// Returns the offset from which a hole is damage.
+    pub(crate) fn holes_below(self) -> Offset {
+        self.holes_below.map_or(self.gaps_below, |it| it.min(self.gaps_below))
+    }
 }
 
 /// A hash of the leader epochs and aborted transactions of a log's durable records. Both can be rebuilt from the batches, so an outdated
@@ -46,8 +56,11 @@ pub(crate) fn hash_aborts(segments: &[Segment], offsets: Range<Offset>) -> io::R
     let first = segments.partition_point(|segment| segment.base_offset <= offsets.start).saturating_sub(1);
     let (mut sum, mut entries) = (0u64, Vec::new());
     for segment in segments.iter().skip(first) {
-        let from = if offsets.start <= segment.base_offset { Offset(i64::MIN) } else { offsets.start };
-        segment.txn_index.find(from, Offset(i64::MAX), &mut entries)?;
+        if offsets.start <= segment.base_offset {
+            entries = segment.txn_index.load()?;
+        } else {
+            segment.txn_index.find(offsets.start, Offset(i64::MAX), &mut entries)?;
+        }
         for it in entries.drain(..).filter(|it| it.last_offset < offsets.end) {
             sum = sum.wrapping_add(hash(&[
                 it.producer_id.0,

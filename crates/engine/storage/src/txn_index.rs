@@ -1,10 +1,14 @@
 //! Aborted transactions of a segment: `<base offset>.txnindex`, in the order of their markers.
+//!
+//! Kafka's format has no checksum. Between two starts, the log's digest covers the file. While the log is open, a checksum in memory does, so
+//! that compaction, an upload or a new digest cannot make damage permanent.
 
 use std::io::{self, IoSlice};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use model::{Offset, ProducerId, clamp};
+use parking_lot::Mutex;
 
 use crate::fs::mapped_reads::{append_to, inspect};
 use crate::fs::{File, FileSlot};
@@ -51,6 +55,16 @@ impl AbortedTxn {
     }
 }
 
+/// The CRC-32C of an index's entries.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Checksum {
+    /// The file has not been read in full yet.
+    Unknown,
+    Known(u32),
+    /// The file has changed by itself.
+    Mismatch,
+}
+
 /// The transaction index of one segment. There is no file before the first entry.
 #[derive(Debug)]
 pub(crate) struct TxnIndex {
@@ -60,11 +74,13 @@ pub(crate) struct TxnIndex {
     /// Caches that the file does not exist. Most segments never get one, and every read-committed fetch
     /// checks.
     is_absent: AtomicBool,
+    checksum: Mutex<Checksum>,
 }
 
 impl TxnIndex {
     pub(crate) fn new(location: Arc<LogLocation>, base_offset: Offset) -> Self {
-        Self { location, base_offset, slot: FileSlot::default(), is_absent: AtomicBool::new(false) }
+        let (is_absent, checksum) = (AtomicBool::new(false), Mutex::new(Checksum::Unknown));
+        Self { location, base_offset, slot: FileSlot::default(), is_absent, checksum }
     }
 
     /// Records that the file does not exist.
@@ -91,24 +107,67 @@ impl TxnIndex {
         let file = self.location.create(&self.slot, self.base_offset, TXN_INDEX_SUFFIX)?;
         self.is_absent.store(false, Ordering::Relaxed);
         // Overwrite any partial entry left by a failed write.
-        let len = file.len()?;
-        file.write_at(&[IoSlice::new(&aborted.encode())], len - len % ENTRY_BYTES as u64)?;
-        Ok(file)
+        let (len, entry) = (file.len()?, aborted.encode());
+        let written = file.write_at(&[IoSlice::new(&entry)], len - len % ENTRY_BYTES as u64);
+        let mut checksum = self.checksum.lock();
+        if let Checksum::Known(crc) = *checksum {
+            // A failed write may have stored the entry all the same.
+            *checksum = if written.is_ok() {
+                Checksum::Known(crc32c::crc32c_append(crc, &entry))
+            } else {
+                Checksum::Unknown
+            };
+        }
+        written.map(|()| file)
     }
 
     /// Returns all entries, ordered by last offset.
+    ///
+    /// # Errors
+    /// `InvalidData` if they are malformed, or differ from those of an earlier call and the later changes.
     pub(crate) fn load(&self) -> io::Result<Vec<AbortedTxn>> {
-        let Some(file) = self.file()? else { return Ok(Vec::new()) };
-        let len = usize::try_from(file.len()?).map_err(|_| io::ErrorKind::InvalidData)?;
-        let entries: Option<Vec<AbortedTxn>> = inspect(&*file, 0, len - len % ENTRY_BYTES, |bytes| {
-            bytes.chunks_exact(ENTRY_BYTES).map(AbortedTxn::decode).collect()
-        })?;
+        let decode = |bytes: &[u8]| {
+            (crc32c::crc32c(bytes), bytes.chunks_exact(ENTRY_BYTES).map(AbortedTxn::decode).collect())
+        };
+        let (crc, entries): (u32, Option<Vec<AbortedTxn>>) = match self.file()? {
+            Some(file) => {
+                let len = usize::try_from(file.len()?).map_err(|_| io::ErrorKind::InvalidData)?;
+                inspect(&*file, 0, len - len % ENTRY_BYTES, decode)?
+            }
+            None => decode(&[]),
+        };
+        self.compare(crc);
+        self.check_undamaged()?;
         entries.ok_or_else(|| io::ErrorKind::InvalidData.into())
+    }
+
+    fn compare(&self, found: u32) {
+        let mut checksum = self.checksum.lock();
+        match *checksum {
+            Checksum::Unknown => *checksum = Checksum::Known(found),
+            Checksum::Known(expected) if expected != found => {
+                *checksum = Checksum::Mismatch;
+                let path = self.location.path(self.base_offset, TXN_INDEX_SUFFIX);
+                tracing::error!(path = %path.display(), "a transaction index is damaged; restart the broker to rebuild it, and check the disk");
+            }
+            Checksum::Known(_) | Checksum::Mismatch => {}
+        }
+    }
+
+    fn check_undamaged(&self) -> io::Result<()> {
+        if *self.checksum.lock() == Checksum::Mismatch {
+            return Err(io::Error::new(
+                io::ErrorKind::InvalidData,
+                "the transaction index is damaged; restart the broker to rebuild it",
+            ));
+        }
+        Ok(())
     }
 
     /// Adds to `found` the transactions that were aborted at or after `from` and began before `to`. Returns
     /// true if no later index can hold more of them.
     pub(crate) fn find(&self, from: Offset, to: Offset, found: &mut Vec<AbortedTxn>) -> io::Result<bool> {
+        self.check_undamaged()?;
         let Some(file) = self.file()? else { return Ok(false) };
         let count = file.len()? / ENTRY_BYTES as u64;
         let mut next = first_ending_at(&*file, count, from)?;
@@ -142,6 +201,10 @@ impl TxnIndex {
         let kept = inspect(&*file, 0, len, |bytes| {
             bytes.chunks_exact(ENTRY_BYTES).map_while(AbortedTxn::decode).take_while(is_kept).count()
         })?;
+        let mut checksum = self.checksum.lock();
+        if *checksum != Checksum::Mismatch {
+            *checksum = Checksum::Unknown;
+        }
         file.set_len((kept * ENTRY_BYTES) as u64)
     }
 
@@ -164,6 +227,7 @@ impl TxnIndex {
     }
 
     pub(crate) fn remove(&self) -> io::Result<()> {
+        *self.checksum.lock() = Checksum::Unknown;
         self.location.remove(&self.slot, self.base_offset, TXN_INDEX_SUFFIX)
     }
 }

@@ -124,7 +124,7 @@ impl<'a> Run<'a> {
         let Some(first) = group.first() else { return Ok(()) };
         let location = self.log.lock()?.location().staged(CLEANED_SUFFIX);
         let interval = config.index_interval_bytes;
-        self.log.lock()?.allow_compaction(end_of(group))?;
+        self.log.lock()?.allow_compaction(first.base_offset, end_of(group))?;
         let mut output = Output::create(&location, first.base_offset, interval, self.now, self.pace)?;
         if let Err(error) = self.write_group(group, filter, &mut output) {
             output.discard();

@@ -39,7 +39,7 @@ pub(crate) fn swap(
     pace: &dyn Pace,
 ) -> Result<Vec<PathBuf>, CleanError> {
     let _structure = log.structure();
-    if let Err(error) = store_checkpoints(log, end_of(old), removed_below) {
+    if let Err(error) = store_checkpoints(log, new, end_of(old), removed_below) {
         discard(new);
         return Err(error);
     }
@@ -81,7 +81,16 @@ pub(crate) fn swap(
     Ok(pending_deletes)
 }
 
-fn store_checkpoints(log: &ManagedLog, end: Offset, removed_below: Offset) -> Result<(), CleanError> {
+fn store_checkpoints(
+    log: &ManagedLog,
+    new: &Segment,
+    end: Offset,
+    removed_below: Offset,
+) -> Result<(), CleanError> {
+    // A repair takes its batches from a replica whose segments end elsewhere, and which may have compacted the last ones away.
+    if new.end_before(end)? < end {
+        log.lock()?.allow_holes(end);
+    }
     log.store_recovery_point(end)?;
     let file = log.lock()?.prepare_tombstone_removal(removed_below)?;
     let synced = file.iter().try_for_each(|file| file.sync_data());

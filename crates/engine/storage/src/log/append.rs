@@ -219,12 +219,11 @@ impl Log {
         self.catch_up()?;
         let bytes = parts.iter().map(|part| part.len() as u64).sum();
         if self.stored.is_none() {
-            // Recovery starts a log no earlier than its first segment, so that includes a gap before the first batch.
-            let is_in_range = last.last_offset().0 - self.log_end_offset.0 <= i64::from(i32::MAX);
-            let base_offset = if is_in_range { self.log_end_offset } else { first.base_offset };
+            let base_offset = self.base_of_new_segment(first, last);
             run_blocking(|| self.create(base_offset, now))?;
         } else if self.must_roll(headers, bytes, now)? && (self.may_roll() || !self.has_room(last, bytes)) {
-            run_blocking(|| self.roll(first.base_offset, now))?;
+            let base_offset = self.base_of_new_segment(first, last);
+            run_blocking(|| self.roll(base_offset, now))?;
         }
         self.note_compacted_batches(headers)?;
         let epochs_before = self.assign_epochs(headers);
@@ -242,6 +241,16 @@ impl Log {
             files.into_iter().for_each(|file| stored.unsynced.grown_index(last.base_offset, file));
         }
         Ok(())
+    }
+
+    /// Returns the base offset of a new segment for these batches. The segment includes any gap before them, unless its indexes cannot
+    /// express such offsets. Otherwise that gap would look like a lost segment.
+    fn base_of_new_segment(&mut self, first: &BatchHeader, last: &BatchHeader) -> Offset {
+        if last.last_offset().0 - self.log_end_offset.0 <= i64::from(i32::MAX) {
+            return self.log_end_offset;
+        }
+        self.holes_below = self.holes_below.max(first.base_offset);
+        first.base_offset
     }
 
     /// Writes the batches at the end of the active segment.

@@ -162,6 +162,10 @@ impl Log {
                 time_index_bytes: u64::from(segment.time_index.len().map_err(failed)?) * 12,
             });
         }
+        // With a damaged index, compaction would remove committed records. A transaction can end in any later segment.
+        for segment in self.stored.iter().flat_map(|stored| &stored.segments) {
+            segment.txn_index.load().map_err(|error| StorageError::io(&segment.path(), error))?;
+        }
         let aborted = match (segments.first(), segments.last()) {
             (Some(first), Some(last)) => self.aborted_transactions(first.base_offset, last.end_offset)?,
             _ => Vec::new(),

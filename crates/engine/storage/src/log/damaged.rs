@@ -45,15 +45,11 @@ impl Log {
             index_bytes: 0,
             time_index_bytes: 0,
         };
-        let indexed_end = segment.indexed_end(end_offset).unwrap_or(base_offset);
+        let known_end = segment.known_end(end_offset, self.holes_below()).unwrap_or(base_offset);
         Some(SegmentView {
             path: segment.path(),
             shape,
-            extent: Extent {
-                indexed_end,
-                epochs: self.epochs.clone(),
-                ..self.extent_of(segment, end_offset)
-            },
+            extent: Extent { known_end, epochs: self.epochs.clone(), ..self.extent_of(segment, end_offset) },
         })
     }
 
@@ -63,21 +59,25 @@ impl Log {
     }
 
     pub(super) fn extent_of(&self, segment: &Segment, end: Offset) -> Extent {
-        let gaps_below = self.gaps_below();
         Extent {
             truncations: self.truncations,
-            ..Extent::of_segment(segment.base_offset..end, segment.size, gaps_below)
+            ..Extent::of_segment(
+                segment.base_offset..end,
+                segment.size,
+                self.gaps_below(),
+                self.holes_below(),
+            )
         }
     }
 
     /// Records the sealed segments that have lost all their batches as damaged, before compaction can take them for its own work.
     pub(super) fn find_emptied_segments(&mut self) -> Result<(), StorageError> {
-        let gaps_below = self.gaps_below();
+        let holes_below = self.holes_below();
         let Some(stored) = &mut self.stored else { return Ok(()) };
         let mut segments = stored.segments.iter_mut().peekable();
         while let (Some(segment), Some(to)) = (segments.next(), segments.peek().map(|next| next.base_offset))
         {
-            if to > self.log_start_offset && segment.is_emptied(to, gaps_below)? {
+            if to > self.log_start_offset && segment.is_emptied(to, holes_below)? {
                 segment.damage = vec![Damage::missing(segment.base_offset, segment.base_offset..to, 0)];
             }
         }
@@ -100,12 +100,13 @@ impl Log {
         Ok(())
     }
 
-    /// Allows compaction to leave gaps below `end`.
+    /// Allows compaction to leave gaps below `end`, and to merge the segments between `start` and `end`.
     ///
     /// # Errors
     /// `Corrupt` if a segment there is damaged or lacks its last batches. Afterwards, nothing would reveal that.
-    pub(crate) fn allow_compaction(&mut self, end: Offset) -> Result<(), StorageError> {
-        let gaps_below = self.gaps_below();
+    pub(crate) fn allow_compaction(&mut self, start: Offset, end: Offset) -> Result<(), StorageError> {
+        // Earlier segments were checked when they were compacted.
+        let checked_below = self.holes_below().max(start.min(self.gaps_below()));
         for pair in self.stored.iter().flat_map(|stored| stored.segments.windows(2)) {
             let [segment, next] = pair else { continue };
             if let Some(damage) =
@@ -113,7 +114,7 @@ impl Log {
             {
                 return Err(segment.missing_batches(damage.from));
             }
-            if gaps_below < next.base_offset && next.base_offset <= end {
+            if checked_below < next.base_offset && next.base_offset <= end {
                 let found = segment.end_before(next.base_offset)?;
                 if found < next.base_offset {
                     return Err(segment.missing_batches(found));

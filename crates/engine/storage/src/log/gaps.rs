@@ -1,9 +1,13 @@
-//! Tracks which of a log's offset gaps the checkpoint does not cover yet. See [`Gaps`].
+//! Tracks which of a log's offset gaps are legitimate, and which of them the checkpoint does not cover yet. See [`Gaps`].
+//!
+//! A gap between two segments is a *hole*. Compaction keeps the last batch of a segment, and a new segment begins at the log end offset. So
+//! even a compacted log normally has no hole, and a lost segment is noticed.
 
 use model::Offset;
 
 use super::Log;
 use crate::gaps::Gaps;
+use crate::recovery::Opening;
 
 impl Log {
     /// Returns the offset from which a gap is damage.
@@ -17,6 +21,38 @@ impl Log {
     /// Declares gaps below `end` legitimate. `ManagedLog::store_recovery_point` must make that durable before the files get one.
     pub(crate) fn allow_gaps(&mut self, end: Offset) {
         self.gaps_below = self.gaps_below.max(end);
+    }
+
+    /// Returns the offset from which a hole is damage.
+    pub(crate) fn holes_below(&self) -> Offset {
+        self.holes_below.max(self.log_start_offset).min(self.gaps_below())
+    }
+
+    /// Like [`Self::allow_gaps`], for holes too.
+    pub(crate) fn allow_holes(&mut self, end: Offset) {
+        self.allow_gaps(end);
+        self.holes_below = self.holes_below.max(end);
+    }
+
+    /// Accepts those holes of a recovered log that its summary cannot know of.
+    pub(super) fn accept_unrecorded_holes(&mut self, Opening { origin, summary, .. }: Opening) {
+        let is_recorded = !origin.is_copy() && summary.is_some_and(|it| it.holes_below.is_some());
+        let from = match self.gaps {
+            Some(gaps) if is_recorded => gaps.from,
+            None if is_recorded => return,
+            // Reading the end of every segment is slow, and `gaps_below` protects all that is appended to such a log.
+            _ if !self.config.cleanup_policy.compact => {
+                self.holes_below = self.gaps_below();
+                return;
+            }
+            _ => self.log_start_offset,
+        };
+        let (to, segments) = (self.gaps_below(), self.stored.as_ref().map_or(&[][..], |it| &it.segments));
+        let last_hole = segments.array_windows().rev().find(|[segment, next]| {
+            let end = next.base_offset;
+            from < end && end <= to && segment.end_before(end).ok() != Some(end)
+        });
+        self.holes_below = self.holes_below.max(last_hole.map_or(Offset(0), |[_, next]| next.base_offset));
     }
 
     /// Returns whether the log has gaps above the recovery point in the checkpoint.

@@ -70,17 +70,18 @@ impl Log {
             let (start, wanted) = (reading.start(from)?, from.max(segment.base_offset));
             let next = start.map_or(reading.end, |(base_offset, _)| base_offset);
             if next > wanted
-                && (next > self.gaps_below() || start.is_none() && segment.indexed_end(next)? > wanted)
+                && (next > self.gaps_below()
+                    || start.is_none() && segment.known_end(next, self.holes_below())? > wanted)
             {
                 return Err(segment.missing_batches(wanted));
             }
             // A compacted segment may have no batch at or after `from`.
             let Some((base_offset, start)) = start else { continue };
             let mut read = reading.read(start, Bounds { from, upper_bound, max_bytes, min_one_batch })?;
-            read.extent = read.slice.as_ref().map(|slice| Extent {
-                positions: start..start + slice.len() as u64,
-                offsets: base_offset..read.next_offset,
-                ..self.extent_of(segment, end)
+            read.extent = read.slice.as_ref().map(|slice| {
+                let (whole, positions) = (self.extent_of(segment, end), start..start + slice.len() as u64);
+                let known_end = if positions.end == segment.size { whole.known_end } else { base_offset };
+                Extent { positions, offsets: base_offset..read.next_offset, known_end, ..whole }
             });
             return Ok(read);
         }

@@ -12,10 +12,15 @@ use crate::summary::{Digest, Summary, hash_aborts};
 impl Log {
     pub(crate) fn summary(&self) -> Summary {
         let offsets = self.log_start_offset..self.recovery_point;
-        let aborts = self.stored.as_ref().and_then(|stored| self.hash_aborts(stored, &offsets).ok());
+        let aborts = self.stored.as_ref().and_then(|stored| match self.hash_aborts(stored, &offsets) {
+            // No index matches this, so the next start rebuilds them.
+            Err(error) if error.kind() == io::ErrorKind::InvalidData => Some(u64::MAX),
+            hash => hash.ok(),
+        });
         let digest =
             aborts.filter(|_| !offsets.is_empty()).map(|aborts| Digest::new(offsets, &self.epochs, aborts));
-        Summary { topic_id: self.topic_id, gaps_below: self.gaps_below(), digest }
+        let (gaps_below, holes_below) = (self.gaps_below(), Some(self.holes_below()));
+        Summary { topic_id: self.topic_id, gaps_below, holes_below, digest }
     }
 
     /// Reads only the entries that were added since the last call, unless others have changed.

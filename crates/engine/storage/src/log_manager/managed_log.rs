@@ -269,13 +269,13 @@ impl ManagedLog {
     /// removing offsets below it. After a power loss, recovery cannot distinguish a gap after the recovery
     /// point from lost records, and would truncate the log there.
     pub(crate) fn store_recovery_point(&self, wanted: Offset) -> Result<(), StorageError> {
-        let Ok((recovery_point, gaps_below)) =
-            self.lock().map(|log| (log.recovery_point(), log.gaps_below()))
+        let Ok((recovery_point, limits)) =
+            self.lock().map(|log| (log.recovery_point(), (log.gaps_below(), log.holes_below())))
         else {
             return Ok(());
         };
         let offsets = (wanted.min(recovery_point), recovery_point);
-        Ok(self.dir.raise_recovery_point(self.dir.fs(), &self.partition, offsets, gaps_below)?)
+        Ok(self.dir.raise_recovery_point(self.dir.fs(), &self.partition, offsets, limits)?)
     }
 
     /// Durably checkpoints the log's current offsets.

@@ -28,7 +28,7 @@ impl ManagedLog {
     fn rename_first_segment(&self, end: Offset, gone: &mut PendingDeletion) -> Result<(), StorageError> {
         // Otherwise the log would appear to have lost its beginning after a power loss.
         if let Ok(mut log) = self.lock() {
-            log.allow_gaps(end);
+            log.allow_holes(end);
         }
         self.store_recovery_point(end)?;
         let Ok(mut log) = self.lock() else { return Ok(()) };

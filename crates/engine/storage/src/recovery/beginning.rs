@@ -52,7 +52,7 @@ pub(super) fn restore_lost(
         }
     }
     let lacks_start =
-        |first: &Segment| is_durable(first) && summary.is_some_and(|it| it.gaps_below < first.base_offset);
+        |first: &Segment| is_durable(first) && summary.is_some_and(|it| it.holes_below() < first.base_offset);
     if segments.first().is_some_and(lacks_start) {
         // A tiered log starts before its first segment.
         let local_start = summary.and_then(|it| it.digest).map_or(start, |it| it.start.max(start));

@@ -198,7 +198,8 @@ fn is_equivalent(
     let cleaned_up_to = log.dir().cleaned_up_to(log.partition()).unwrap_or(Offset(0));
     let mut locked = log.lock()?;
     let removed_below = locked.tombstones(|| Some(cleaned_up_to)).map_or(Offset(0), |it| it.removed_below());
-    Ok(bytes == damaged_bytes
+    // The size of missing batches is unknown, so an empty copy is no match for them.
+    Ok(bytes == damaged_bytes && bytes > 0
         || has_every_offset && removed_below <= damage.from
-        || bytes < damaged_bytes && damage.to <= cleaned_up_to)
+        || bytes <= damaged_bytes && damage.to <= cleaned_up_to)
 }

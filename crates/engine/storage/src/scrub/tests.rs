@@ -1,5 +1,6 @@
 //! Damage of every kind, and its repair.
 
+mod holes;
 mod sweep;
 
 use std::path::PathBuf;
@@ -89,6 +90,10 @@ impl Replica {
     }
 
     fn open(fs: SimFs) -> Self {
+        Self::open_as(fs, known)
+    }
+
+    fn open_as(fs: SimFs, known: fn(&TopicPartition) -> Option<(Uuid, LogConfig)>) -> Self {
         let logs = Arc::new(manager(&fs));
         let partition = TopicPartition::new("t", 0);
         let (id, config) = known(&partition).unwrap();

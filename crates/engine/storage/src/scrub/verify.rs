@@ -22,7 +22,7 @@ const UNREADABLE: u8 = 0xa5;
 
 /// Returns the damaged ranges. The result is incomplete if `pace` stops the scan.
 pub(super) fn verify(file: &dyn File, extent: &Extent, pace: Option<&dyn Pace>) -> io::Result<Vec<Damage>> {
-    let Extent { segment, positions, offsets, gaps_below, indexed_end, .. } = extent.clone();
+    let Extent { segment, positions, offsets, gaps_below, known_end, .. } = extent.clone();
     let window_bytes = (positions.end - positions.start).min(WINDOW_BYTES_MAX as u64) as usize;
     let buffer = vec![0; window_bytes.next_multiple_of(BLOCK_BYTES) + 3 * BLOCK_BYTES];
     let mut scan = Scan { file, extent, pace, buffer, window: 0..0 };
@@ -50,7 +50,7 @@ pub(super) fn verify(file: &dyn File, extent: &Extent, pace: Option<&dyn Pace>) 
             }
         }
     }
-    if position == positions.end && next < offsets.end && (offsets.end > gaps_below || next < indexed_end) {
+    if position == positions.end && next < offsets.end && (offsets.end > gaps_below || next < known_end) {
         found.push(Damage::missing(segment, next..offsets.end, position));
     }
     Ok(found)

@@ -31,6 +31,8 @@ enum Harm {
     Cut,
     Emptied,
     Removed,
+    /// With its indexes and producer snapshot.
+    SegmentRemoved,
 }
 
 pub(super) async fn inflict(world: &World, node: &Node) {
@@ -142,6 +144,7 @@ async fn damage_any_file(world: &World, node: &Node) -> Option<()> {
     let path = shuffled(by_kind.into_values().collect()).pop()?;
     claim(world, node, log_of(&path).filter(|log| !log.starts_with("__cluster_metadata")))?;
     let harm = pick(&[Harm::FlippedBit, Harm::FlippedBit, Harm::Cut, Harm::Emptied, Harm::Removed]);
+    let harm = if kind_of(&path) == ".log" && one_in(2) { Harm::SegmentRemoved } else { harm };
     // A node refuses to start while it cannot tell whose a directory is, until an operator has repaired the file.
     let harm = if path.ends_with("meta.properties") { Harm::Removed } else { harm };
     let at = rand::random_range(0..disk.fs.file_len(&path).unwrap());
@@ -152,6 +155,10 @@ async fn damage_any_file(world: &World, node: &Node) -> Option<()> {
         Harm::Cut => cut(at),
         Harm::Emptied => cut(0),
         Harm::Removed => disk.fs.remove_file(&path),
+        Harm::SegmentRemoved => {
+            let is_of_segment = |other: &&PathBuf| other.with_extension("log") == path;
+            disk.paths().iter().filter(is_of_segment).try_for_each(|file| disk.fs.remove_file(file))
+        }
     }
     .ok()
 }

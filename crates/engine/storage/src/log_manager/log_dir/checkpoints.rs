@@ -259,7 +259,7 @@ impl LogDir {
         fs: &dyn Fs,
         partition: &TopicPartition,
         (wanted, recovery_point): (Offset, Offset),
-        gaps_below: Offset,
+        (gaps_below, holes_below): (Offset, Offset),
     ) -> Result<(), TextFileError> {
         let _writing = self.writing.lock();
         let edit = |state: &mut LogState| {
@@ -267,6 +267,7 @@ impl LogDir {
                 state.recovery_point.filter(|point| *point >= wanted).or(Some(recovery_point));
             if let Some(summary) = &mut state.summary {
                 (summary.gaps_below, summary.digest) = (summary.gaps_below.max(gaps_below), None);
+                summary.holes_below = summary.holes_below.max(Some(holes_below));
             }
         };
         self.update_logs(fs, [(partition, edit)])

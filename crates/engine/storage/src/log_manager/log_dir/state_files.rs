@@ -157,11 +157,11 @@ fn format(states: &LogStates) -> String {
             [state.log_start_offset, state.recovery_point, state.cleaned_up_to].map(Word);
         // Writing to a String cannot fail.
         let _ = write!(text, "{topic} {partition} {start} {flushed} {cleaned}");
-        if let Some(Summary { topic_id, gaps_below, digest }) = state.summary {
-            let _ = write!(text, " {topic_id} {gaps_below}");
-            if let Some(Digest { start, end, hash }) = digest {
-                let _ = write!(text, " {start} {end} {hash}");
-            }
+        if let Some(Summary { topic_id, gaps_below, holes_below, digest }) = state.summary {
+            let [from, to, holes_below] =
+                [digest.map(|it| it.start), digest.map(|it| it.end), holes_below].map(Word);
+            let hash = Word(digest.map(|it| it.hash));
+            let _ = write!(text, " {topic_id} {gaps_below} {from} {to} {hash} {holes_below}");
         }
         text.push('\n');
     }
@@ -175,7 +175,12 @@ fn parse(text: &str) -> Option<LogStates> {
         let digest =
             || Some(Digest { start: offset(7)?, end: offset(8)?, hash: words.get(9)?.parse().ok()? });
         let summary = || {
-            Some(Summary { topic_id: words.get(5)?.parse().ok()?, gaps_below: offset(6)?, digest: digest() })
+            Some(Summary {
+                topic_id: words.get(5)?.parse().ok()?,
+                gaps_below: offset(6)?,
+                holes_below: offset(10),
+                digest: digest(),
+            })
         };
         let state = LogState {
             log_start_offset: offset(2),

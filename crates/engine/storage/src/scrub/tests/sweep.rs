@@ -269,17 +269,19 @@ fn a_pending_deletion_does_not_explain_a_lost_compacted_segment() {
 
 #[test]
 fn a_segment_that_is_lost_with_its_indexes_is_no_gap() {
-    let case = Case::new(false);
-    let [_, disk] = case.disks();
-    let (intact, _) = case.recover(&disk.only_synced()).unwrap();
-    for segment in files(&disk).iter().filter(|path| path.extension().is_some_and(|it| it == "log")) {
-        let fs = disk.only_synced();
-        files(&fs)
-            .iter()
-            .filter(|it| it.file_stem() == segment.file_stem())
-            .for_each(|path| fs.remove_file(path).unwrap());
-        let (found, is_reported) = case.recover(&fs).unwrap();
-        assert!(found == intact && is_reported, "{}", segment.display());
+    for is_compacted in [false, true] {
+        let case = Case::new(is_compacted);
+        let [_, disk] = case.disks();
+        let (intact, _) = case.recover(&disk.only_synced()).unwrap();
+        for segment in files(&disk).iter().filter(|path| path.extension().is_some_and(|it| it == "log")) {
+            let fs = disk.only_synced();
+            files(&fs)
+                .iter()
+                .filter(|it| it.file_stem() == segment.file_stem())
+                .for_each(|path| fs.remove_file(path).unwrap());
+            let is_repaired = case.recover(&fs).map(|(found, is_reported)| found == intact && is_reported);
+            assert!(is_repaired.unwrap_or(is_compacted), "{}", segment.display());
+        }
     }
 }
 
@@ -307,5 +309,26 @@ fn giving_up_a_marker_keeps_the_outcome_of_its_transaction() {
             (found, header(&batch).producer_id, header(&batch).base_offset),
             (Some(marker), ProducerId(7), Offset(offset))
         );
+    }
+}
+
+#[test]
+fn a_transaction_index_that_is_damaged_in_an_open_log_is_not_made_permanent() {
+    let case = Case::new(true);
+    let [_, disk] = case.disks();
+    let (intact, _) = case.recover(&disk.only_synced()).unwrap();
+    let indexes = files(&disk).into_iter().filter(|path| path.extension().is_some_and(|it| it == "txnindex"));
+    let harms = [Harm::FlippedBit(25), Harm::Cut];
+    for (path, how) in indexes.flat_map(|path| harms.map(|how| (path.clone(), how))) {
+        let (fs, end) = (disk.only_synced(), Offset(OFFSETS.end() + 1));
+        let logs = manager(&fs);
+        let log = case.open(&logs, NOW).unwrap();
+        harm(&fs, &path, how);
+        assert!(log.lock().unwrap().cleaning_plan(end).is_err(), "{}: {how:?}", path.display());
+        assert!(log.lock().unwrap().aborted_transactions(START, end).is_err());
+        // This computes a new digest.
+        logs.close(5);
+        fs.sync_all();
+        assert!(case.recover(&fs.only_synced()).is_some_and(|(found, _)| found == intact));
     }
 }
