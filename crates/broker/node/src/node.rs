@@ -1,5 +1,6 @@
 //! The state that all features of a node share.
 
+use std::fmt;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, Ordering};
 
@@ -23,7 +24,6 @@ use crate::reader::PartitionReader;
 use crate::response_memory::ResponseMemory;
 
 /// A node that has joined its cluster. A controller-only node has one too, but leads and follows no partitions.
-#[derive(Debug)]
 pub struct Node {
     pub node_id: BrokerId,
     /// What this broker registers with. `None` on a controller-only node.
@@ -52,6 +52,13 @@ pub struct Node {
     pub shutdown: CancellationToken,
     /// Records the panics of the node's tasks, and the fatal error that forces it to stop.
     pub supervisor: Arc<Supervisor>,
+}
+
+/// Shows only the id. A derived implementation would make every service compile that of the whole engine.
+impl fmt::Debug for Node {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Node").field("node_id", &self.node_id).finish_non_exhaustive()
+    }
 }
 
 /// Upper bound for `full_scan_interval_ms`, so that consumers learn of deletions by retention within this time.

@@ -1,6 +1,5 @@
 //! The interface between a feature and the node that runs it.
 
-use std::fmt;
 use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 
@@ -24,7 +23,7 @@ pub const RECENT: Duration = Duration::from_secs(600);
 /// ```
 ///
 /// For each step, the node calls its services in the order in which `server` lists them.
-pub trait Service: fmt::Debug + Send + Sync {
+pub trait Service: Send + Sync {
     /// Returns the APIs that the service handles.
     fn apis(self: Arc<Self>) -> Vec<Api> {
         Vec::new()

@@ -1,5 +1,6 @@
 //! A running node: its shared state, its services and the table of their APIs.
 
+use std::fmt;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -15,7 +16,6 @@ use crate::services::Services;
 
 const TICK: Duration = Duration::from_secs(1);
 
-#[derive(Debug)]
 pub(crate) struct Broker {
     pub(crate) node: Arc<Node>,
     pub(crate) services: Services,
@@ -23,6 +23,12 @@ pub(crate) struct Broker {
     pub(crate) tickets: Arc<Tickets>,
     /// Set when the first browser connects.
     pub(crate) console: Arc<OnceLock<Arc<Console>>>,
+}
+
+impl fmt::Debug for Broker {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Broker").field("node", &self.node).finish_non_exhaustive()
+    }
 }
 
 impl Broker {

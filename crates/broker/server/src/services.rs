@@ -19,7 +19,6 @@ use tables::Tables;
 use tiering::Tiering;
 use transactions::Transactions;
 
-#[derive(Debug)]
 pub(crate) struct Services {
     /// In the order in which they are called.
     pub(crate) all: Arc<[Arc<dyn Service>]>,
