@@ -86,7 +86,7 @@ def owners_serve_themselves(cluster: SharedCluster, provider: Provider) -> Shell
     cluster.settle()
     analyst.refuses("consume pay.orders", "TOPIC_AUTHORIZATION_FAILED")
 
-    for finding in ("tenant payments break its rules", "Role:fraud apply to nobody"):
+    for finding in ("tenant payments break its rules", "Role:fraud match no client"):
         admin.awaits("doctor", finding)
     for entry in ("an owner of the tenant", 'create tenant \\"payments\\"', 'remove from role \\"fraud\\"'):
         until(lambda: entry in cluster.logs(), 60, f"the audit log has {entry}")  # noqa: B023

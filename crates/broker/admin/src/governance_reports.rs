@@ -84,7 +84,7 @@ pub(crate) fn consequences(
     report
 }
 
-/// Returns the violated rules, and the ACLs that apply to nobody. They concern the whole cluster, so only one broker reports them.
+/// Returns the violated rules, and the ACLs whose principal matches no client. They concern the whole cluster, so only one broker reports them.
 pub(crate) fn findings(node: &Node) -> Vec<Finding> {
     let (image, config) = (node.image(), KeyRules::of(node));
     if image.brokers().find(|broker| !broker.fenced).is_none_or(|first| first.id != node.node_id) {
@@ -116,7 +116,7 @@ pub(crate) fn findings(node: &Node) -> Vec<Finding> {
             _ => "the principal types are User, Group and Role",
         };
         let name = format!("{:.200}", principal.to_string());
-        let message = format!("The ACLs of {name} apply to nobody: {reason}");
+        let message = format!("The ACLs of {name} match no client: {reason}");
         Some(checks::ACL_MATCHES_NOBODY.finding(name.clone(), message).with("PRINCIPAL", name))
     });
     violated.take(FINDINGS_MAX).chain(unmatched.take(FINDINGS_MAX)).collect()

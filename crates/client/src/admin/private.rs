@@ -1,4 +1,4 @@
-//! What Ottla's extensions of the protocol have in common: calls with JSON bodies, and tagged fields.
+//! Shared helpers for Ottla's extensions of the protocol: calls with JSON bodies, and tagged fields.
 
 use protocol::tags::{Tag, TagValue};
 use protocol::{JsonRequest, UnknownTags};

@@ -20,7 +20,7 @@ pub struct SignOnConfig {
     pub uses_id_token: bool,
     /// TLS settings for requests to the provider.
     pub tls: TlsConfig,
-    /// What the console's broker listener requires of a token.
+    /// The rules by which the console's broker listener validates a token.
     pub rules: TokenRules,
 }
 

@@ -1,4 +1,4 @@
-//! What the `ottla` commands share: their common options, the connection to a cluster, and the output.
+//! Shared parts of the `ottla` commands: their common options, the connection to a cluster, and the output.
 
 pub mod client_settings;
 pub mod common;

@@ -220,7 +220,7 @@ async fn apply(session: &Session, name: &str, change: &Change, verbs: [&str; 2])
     let closed = report
         .closed_topics
         .iter()
-        .map(|topic| format!("closed: {topic} was open to everybody, and then needs an ACL"));
+        .map(|topic| format!("{topic} has had no ACL, so every client could use it; under the tenant, clients other than its owners need an ACL"));
     let lines = std::iter::once(format!("{} tenant {name}", verbs[usize::from(is_dry_run)]));
     Ok(Outcome::table(COLUMNS, vec![item])
         .text(text(lines.chain(report.tenants.iter().flat_map(violation_lines)).chain(closed))))

@@ -1,4 +1,4 @@
-//! What Kafka knows but shows to nobody.
+//! Keys that Kafka accepts, but neither documents nor describes.
 
 use super::ConfigKey;
 use crate::key::{boolean, double, int, long, string};

@@ -33,7 +33,7 @@ const HANDSHAKE_VERSION: i16 = 1;
 const AUTHENTICATE_VERSION: i16 = 2;
 const RESPONSE_BYTES_MAX: usize = 16 << 10;
 /// The console and the command line match on "rejected the credentials". The command line also matches on
-/// "during authentication", "no token" and "Kerberos" in other errors.
+/// "during authentication", "no token", "invalid OAuth token" and "Kerberos" in other errors.
 const REFUSED: &str = "the peer rejected the credentials";
 
 /// The TLS and SASL settings that another node's listener requires.
@@ -219,7 +219,10 @@ impl SaslExchange<'_> {
         // The response describes why the token is invalid. The broker fails the authentication once we
         // acknowledge it.
         self.send_token(Bytes::from_static(b"\x01")).await?;
-        Err(io::Error::other(format!("{REFUSED}: {}", String::from_utf8_lossy(&response))))
+        Err(io::Error::other(format!(
+            "{REFUSED}: invalid OAuth token: {}",
+            String::from_utf8_lossy(&response)
+        )))
     }
 
     async fn log_in_with_scram(

@@ -76,7 +76,7 @@ fn check(wanted: &AccessControlEntryRecord, has_ranges: bool) -> Result<Acl, Api
         .parse()
         .map_err(|error| refuse(format!("Could not parse principal from `{principal}` ({error})")))?;
     if principal.is_false_wildcard() {
-        return Err(refuse(format!("{principal} would match nobody. Use User:* for all principals.")));
+        return Err(refuse(format!("{principal} would match no client. Use User:* for all principals.")));
     }
     check_host(&wanted.host, has_ranges)?;
     Ok(Acl {

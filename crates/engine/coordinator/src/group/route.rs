@@ -297,7 +297,7 @@ impl GroupShard {
                 let reply = (ticket, GroupResponse::DeleteOffsets(Ok(codes)));
                 self.write_in_batches(now, tombstones, Some(reply), effects);
             }
-            // As for a group, see `delete_group`.
+            // A client that retries takes GROUP_ID_NOT_FOUND as success, so the error must wait until earlier deletions are committed.
             Err(error) => {
                 effects.push(Effect::ReplyWhenCommitted(ticket, GroupResponse::DeleteOffsets(Err(error))));
             }

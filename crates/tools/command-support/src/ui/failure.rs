@@ -93,6 +93,12 @@ impl From<ClientError> for Failure {
             {
                 (ErrorCode::SaslAuthenticationFailed.name(), Some("the broker's log has the reason"))
             }
+            ClientError::Unreachable { reason, .. } if reason.contains("invalid OAuth token") => (
+                ErrorCode::SaslAuthenticationFailed.name(),
+                Some(
+                    "check the token's issuer, audience and expiry against the listener's settings; the broker's log has the reason",
+                ),
+            ),
             ClientError::Unreachable { reason, .. } if is_authentication_failure(reason) => (
                 ErrorCode::SaslAuthenticationFailed.name(),
                 Some(
