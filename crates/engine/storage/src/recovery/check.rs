@@ -4,7 +4,7 @@ use std::ops::Not as _;
 use std::path::Path;
 
 use model::batch::{BATCH_HEADER_LEN, BatchError, BatchHeader, check_crc};
-use model::{LeaderEpoch, Offset};
+use model::{LeaderEpoch, Offset, clamp};
 
 use super::Trust;
 use crate::error::StorageError;
@@ -42,8 +42,8 @@ pub(super) struct Check<'a> {
 }
 
 /// A read buffer that holds part of the file.
-#[derive(Default)]
 pub(super) struct Window {
+    file_len: u64,
     position: u64,
     bytes: Vec<u8>,
 }
@@ -166,6 +166,10 @@ impl Check<'_> {
 }
 
 impl Window {
+    pub(super) fn new(file_len: u64) -> Self {
+        Self { file_len, position: 0, bytes: Vec::new() }
+    }
+
     /// Verifies the checksum of the `len` bytes at `position`, in the map unless they are buffered. Returns `None` if the file
     /// is shorter.
     fn check_crc(
@@ -204,7 +208,9 @@ impl Window {
         self.position = position;
         self.bytes.resize(HOP_BYTES.max(wanted), 0);
         if !try_copy(file, &mut self.bytes, position) {
-            self.bytes.resize(read_ahead.max(wanted), 0);
+            // Most segments of a node with many partitions are far smaller than the read-ahead.
+            let rest = clamp::size(self.file_len.saturating_sub(position));
+            self.bytes.resize(read_ahead.min(rest).max(wanted), 0);
             let read = file.read_at(&mut self.bytes, position).map_err(|e| StorageError::io(path, e))?;
             self.bytes.truncate(read);
         }

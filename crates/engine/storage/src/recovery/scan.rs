@@ -137,7 +137,7 @@ impl Recovery {
             gaps: self.has_gaps_at(segment.base_offset),
             gaps_below: self.gaps_below,
             epoch: LeaderEpoch::NONE,
-            window: Window::default(),
+            window: Window::new(file_len),
             stopped_at: None,
         };
         // The end offset of the previous batch, if it was read.
