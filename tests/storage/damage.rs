@@ -202,6 +202,43 @@ fn a_broker_with_any_damaged_file_leads_without_losing_a_record() {
 }
 
 #[test]
+fn a_compacted_segment_that_is_lost_with_its_indexes_is_copied_from_a_replica() {
+    let mut cluster = Cluster::start(3, &["log.cleaner.backoff.ms=100"]);
+    let configs = [SEGMENT_BYTES, ("cleanup.policy", "compact"), ("min.cleanable.dirty.ratio", "0")];
+    cluster.create_topic(with_configs(assigned_topic("table", &[&[1, 2, 3]]), &configs));
+    // Four segments of ten batches. The second record of each batch replaces the first.
+    let (mut client, value) = (cluster.client(), "x".repeat(100_000));
+    for key in 0..40 {
+        let mut batch = RawBatch::of(&["old", &value], client::now_ms());
+        batch.records.iter_mut().for_each(|record| record.key = Some(vec![key]));
+        client.produce("table", 0, batch);
+    }
+    let records = |cluster: &Cluster| cluster.ottla(&["consume", "table"]).stdout();
+    for id in 1..=3 {
+        let checkpoint = cluster.data_dir(id).join("cleaner-offset-checkpoint");
+        until("three segments are compacted", || {
+            fs::read_to_string(&checkpoint).is_ok_and(|text| text.contains("table 0 60\n"))
+        });
+    }
+    let before = records(&cluster);
+    assert_eq!(before.lines().count(), 50);
+    cluster.stop(1);
+    let lost = segments(&cluster.data_dir(1).join("table-0")).remove(1);
+    for extension in ["log", "index", "timeindex"] {
+        fs::remove_file(lost.with_extension(extension)).unwrap();
+    }
+    cluster.restart(1);
+    until("the damaged broker leads, and serves every record", || {
+        drop(cluster.ottla(&["partition", "elect", "table"]).run());
+        let leads = || cluster.partitions(1, "table")[0].leader_id == 1;
+        leads() && {
+            assert!(records(&cluster) == before, "records are missing");
+            leads()
+        }
+    });
+}
+
+#[test]
 fn the_only_controller_does_not_start_without_its_later_metadata() {
     let mut cluster = Cluster::start(1, &[]);
     ["before", "damaged", "after"].into_iter().for_each(|name| cluster.create_topic(topic(name, 1, 1)));
