@@ -73,6 +73,8 @@ struct Excuse {
     machine: Machine,
     cause: Cause,
     until: Duration,
+    /// The node has logged a message that this fault explains.
+    is_reported: bool,
 }
 
 static EXCUSES: Mutex<Vec<Excuse>> = Mutex::new(Vec::new());
@@ -82,7 +84,7 @@ static STOPPING: Mutex<Vec<Process>> = Mutex::new(Vec::new());
 
 /// Notes that a fault has begun. Its excuse lasts until [`end`].
 pub(crate) fn expect(machine: Machine, cause: Cause) {
-    EXCUSES.lock().push(Excuse { machine, cause, until: Duration::MAX });
+    EXCUSES.lock().push(Excuse { machine, cause, until: Duration::MAX, is_reported: false });
 }
 
 /// Ends a machine's excuses for this cause.
@@ -92,9 +94,20 @@ pub(crate) fn end(machine: Machine, cause: &Cause) {
     }
 }
 
-/// Ends all excuses. The cluster has converged, so every repair is done.
+/// Ends the excuses, because the cluster has converged and every repair is done. Damage to a log that nothing has read since may still be found.
 pub(crate) fn end_all() {
-    EXCUSES.lock().iter_mut().for_each(|excuse| excuse.until = excuse.until.min(elapsed()));
+    let is_undiscovered = |it: &Excuse| matches!(it.cause, Cause::Damage(Some(_))) && !it.is_reported;
+    for excuse in EXCUSES.lock().iter_mut().filter(|it| !is_undiscovered(it)) {
+        excuse.until = excuse.until.min(elapsed());
+    }
+}
+
+/// Returns whether a current fault of the machine explains the line, and marks that fault as reported.
+fn explain(machine: Machine, line: &str) -> bool {
+    let (mut excuses, now) = (EXCUSES.lock(), elapsed());
+    let found =
+        excuses.iter_mut().find(|it| it.machine == machine && it.until >= now && it.cause.explains(line));
+    found.map(|excuse| excuse.is_reported = true).is_some()
 }
 
 /// Returns whether a machine has had a fault at any time from `since` on that `explains` accepts.
@@ -148,8 +161,7 @@ pub(crate) fn check(level: Level, line: &str) {
     let process = virtual_os::current_process();
     let is_stopping = || process.is_some_and(|it| STOPPING.lock().contains(&it));
     let is_harmless = has(&[UNCERTAIN]) || has(&REFUSED_CHANGE) || has(&[CANCELLED_QUERY]) && is_stopping();
-    let is_explained =
-        || process.is_some_and(|it| is_excused(it.machine(), elapsed(), |cause| cause.explains(line)));
+    let is_explained = || process.is_some_and(|it| explain(it.machine(), line));
     let is_damage = (level == Level::ERROR || has(&DAMAGE)) && !is_harmless && !is_explained();
     let is_of = |topic| line.contains(&format!("partition={topic}"));
     let is_accepted_loss = || {

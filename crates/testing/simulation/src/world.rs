@@ -47,8 +47,8 @@ pub(crate) struct World {
     pub(crate) keeps_topics_deleted: Cell<bool>,
     /// A workload registers schemas in this cluster at any time.
     pub(crate) registers_schemas: Cell<bool>,
-    /// A mirror may copy access rules into this cluster.
-    pub(crate) is_mirrored: Cell<bool>,
+    /// A failover or a switchover of the mirror has been requested, so this cluster may be its target.
+    pub(crate) has_changed_roles: Cell<bool>,
     /// The number of acknowledged records and metadata changes that no ledger has.
     pub(crate) other_writes: Cell<i64>,
     /// Ends the faults early.
@@ -81,7 +81,7 @@ impl World {
             deleted_topics: RefCell::default(),
             keeps_topics_deleted: Cell::new(false),
             registers_schemas: Cell::new(false),
-            is_mirrored: Cell::new(false),
+            has_changed_roles: Cell::new(false),
             other_writes: Cell::new(0),
             repair: Notify::new(),
             next_id: Cell::new(0),

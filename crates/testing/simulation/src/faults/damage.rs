@@ -139,12 +139,14 @@ async fn damage_any_file(world: &World, node: &Node) -> Option<()> {
     let files = shuffled(disk.paths()).into_iter().filter(is_file);
     // Its loss looks like a disk that is not mounted, for which the node waits.
     let files = files.filter(|path| !path.starts_with("/disk/journal"));
+    let removes_segment = one_in(3);
+    let files = files.filter(|path| !removes_segment || kind_of(path) == ".log");
     let topic_of = |path: &Path| Some(log_of(path)?.rsplit_once('-')?.0.to_owned());
     let by_kind: BTreeMap<_, _> = files.map(|path| ((topic_of(&path), kind_of(&path)), path)).collect();
     let path = shuffled(by_kind.into_values().collect()).pop()?;
     claim(world, node, log_of(&path).filter(|log| !log.starts_with("__cluster_metadata")))?;
     let harm = pick(&[Harm::FlippedBit, Harm::FlippedBit, Harm::Cut, Harm::Emptied, Harm::Removed]);
-    let harm = if kind_of(&path) == ".log" && one_in(2) { Harm::SegmentRemoved } else { harm };
+    let harm = if removes_segment { Harm::SegmentRemoved } else { harm };
     // A node refuses to start while it cannot tell whose a directory is, until an operator has repaired the file.
     let harm = if path.ends_with("meta.properties") { Harm::Removed } else { harm };
     let at = rand::random_range(0..disk.fs.file_len(&path).unwrap());

@@ -49,8 +49,6 @@ struct Clusters {
     uncommitted: RefCell<BTreeSet<u64>>,
     /// Without a failover, nothing may be truncated.
     may_fail_over: Cell<bool>,
-    /// A failover or a switchover has been requested.
-    has_changed_roles: Cell<bool>,
     /// The number of changes that the operator has begun and ended.
     verbs: Cell<u64>,
     /// A failover may have come between the saving of a surplus and its truncation.
@@ -78,7 +76,6 @@ pub(super) async fn prepare(world: Rc<World>) -> Workload {
         ]));
     }
     world.create_topic(TOPIC, PARTITIONS, configs).await;
-    world.is_mirrored.set(true);
     let clusters = Clusters {
         brokers: [world.plan.brokers.clone(), second_cluster::start(&world)],
         copies_schemas: !world.registers_schemas.get() && !world.plan.has_tables && one_in(2),
@@ -90,7 +87,6 @@ pub(super) async fn prepare(world: Rc<World>) -> Workload {
         acknowledged: RefCell::default(),
         uncommitted: RefCell::default(),
         may_fail_over: Cell::new(pick(&[true, true, false])),
-        has_changed_roles: Cell::new(false),
         is_compacted,
         replaceable: RefCell::default(),
         trimmed: Default::default(),
@@ -110,8 +106,6 @@ pub(super) async fn prepare(world: Rc<World>) -> Workload {
         let access = Access::default();
         let others = join3(Box::pin(access.run(&clusters)), instances, schemas);
         tokio::join!(Box::pin(operator::run(&clusters)), producers, trims, group::run(&clusters), others);
-        // Brokers may find damage in them only until the final checks begin.
-        Box::pin(eventually("the saved records", async || clusters.saved(0).await)).await;
         Box::pin(async move { Box::pin(clusters.check(application, access)).await }) as FinalCheck
     })
 }

@@ -44,9 +44,7 @@ pub(super) async fn run(world: Rc<World>) -> Workload {
         while world.is_active() {
             let cluster = client.cluster();
             let changed = match one_in(3) {
-                true => {
-                    change_members(&cluster, format!("User:member-{}", world.new_id()), &mut members).await
-                }
+                true => change_members(&world, &cluster, &mut members).await,
                 false => change_topic(&cluster, pick(&TOPICS)).await,
             };
             if let Err(error) = changed {
@@ -54,18 +52,17 @@ pub(super) async fn run(world: Rc<World>) -> Workload {
             }
             pause(200..=2_000).await;
         }
-        // While this cluster is a mirror's target, the source decides, so a removed member may return.
-        members.retain(|_, is_member| *is_member || !world.is_mirrored.get());
         on_every_broker(world, async move |cluster| complaint(cluster, &members).await)
     })
 }
 
 /// Adds a new member, or removes an earlier one. No name is added twice, so a delayed request cannot undo a later one.
 async fn change_members(
+    world: &World,
     cluster: &Cluster,
-    new: String,
     members: &mut BTreeMap<String, bool>,
 ) -> Result<(), ClientError> {
+    let new = format!("User:member-{}", world.new_id());
     let removed =
         members.iter().find(|(_, is_member)| **is_member).filter(|_| one_in(2)).map(|(name, _)| name.clone());
     let (is_member, name) = (removed.is_none(), removed.unwrap_or(new));
@@ -77,7 +74,10 @@ async fn change_members(
     };
     members.remove(&name);
     governance::change(cluster, change, false).await?;
-    members.insert(name, is_member);
+    // A mirror's target follows its source, which still has the member.
+    if is_member || !world.has_changed_roles.get() {
+        members.insert(name, is_member);
+    }
     Ok(())
 }
 

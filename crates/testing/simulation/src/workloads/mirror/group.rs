@@ -21,7 +21,7 @@ async fn committed(cluster: &Cluster) -> Result<Option<i64>, ClientError> {
 /// Follows the first partition until the clusters first change roles. A commit that reached the mirror would end the copying of its offset.
 pub(super) async fn run(clusters: &Clusters) {
     let (source, target) = (clusters.client(0), clusters.client(1));
-    while clusters.world.is_active() && !clusters.has_changed_roles.get() {
+    while clusters.world.is_active() && !clusters.world.has_changed_roles.get() {
         let places: Vec<_> = clusters.acknowledged.borrow().values().copied().collect();
         let end = places.iter().filter(|(partition, _)| *partition == 0).map(|(_, offset)| offset + 1).max();
         if let Err(error) = commit(&source.cluster(), end.unwrap_or(0)).await {
@@ -42,7 +42,7 @@ async fn check_not_ahead(clusters: &Clusters, target: &Cluster) -> Result<(), Cl
             other => return other.map(drop),
         }
     }
-    let is_explained = offset <= clusters.trimmed[0].get() || clusters.has_changed_roles.get();
+    let is_explained = offset <= clusters.trimmed[0].get() || clusters.world.has_changed_roles.get();
     assert!(
         is_explained,
         "the mirror has the group's offset {offset}, but no replica has the records before it"

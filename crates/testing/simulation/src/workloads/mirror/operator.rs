@@ -219,7 +219,7 @@ pub(super) async fn run(clusters: &Clusters) {
         };
         let keeps_roles =
             matches!(action, Action::Forward { .. } | Action::Pause | Action::Resume | Action::Set { .. });
-        clusters.has_changed_roles.update(|has| has || !keeps_roles);
+        clusters.world.has_changed_roles.update(|has| has || !keeps_roles);
         if matches!(action, Action::Promote { reverse: None, .. }) {
             Box::pin(promote(clusters, side, action)).await;
         } else {
