@@ -38,6 +38,16 @@ fn only_signed_tokens_for_this_broker_are_accepted() {
         let refused = request_metadata(&broker, &dir, &wrong).fails();
         assert!(refused.stderr.contains("invalid_token"), "{refused}");
     }
+
+    // The command line explains a refusal, here of a token without a signature.
+    let (token, properties) = (format!("{dir}/unsigned"), format!("{dir}/client.properties"));
+    std::fs::write(&token, "eyJhbGciOiJub25lIn0.eyJzdWIiOiJhbGljZSIsImF1ZCI6ImthZmthIn0.").unwrap();
+    let settings = format!(
+        "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=OAUTHBEARER\nsasl.oauthbearer.token.endpoint.url=file://{token}\n"
+    );
+    std::fs::write(&properties, settings).unwrap();
+    let refused = broker.ottla(&["topic", "list", "--config", &properties]).fails();
+    assert!(refused.stderr.contains("check the token's issuer, audience and expiry"), "{refused}");
 }
 
 #[test]

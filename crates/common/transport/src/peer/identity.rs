@@ -217,8 +217,8 @@ impl SaslExchange<'_> {
             return Ok(session);
         }
         // The response describes why the token is invalid. The broker fails the authentication once we
-        // acknowledge it.
-        self.send_token(Bytes::from_static(b"\x01")).await?;
+        // acknowledge it, which tells nothing new.
+        drop(self.send_token(Bytes::from_static(b"\x01")).await);
         Err(io::Error::other(format!(
             "{REFUSED}: invalid OAuth token: {}",
             String::from_utf8_lossy(&response)
