@@ -333,7 +333,7 @@ impl SimFile {
 
 impl File for SimFile {
     fn write_at(&self, parts: &[IoSlice<'_>], at: u64) -> io::Result<()> {
-        let mut bytes: Vec<u8> = parts.iter().flat_map(|part| part.iter().copied()).collect();
+        let mut bytes: Vec<u8> = parts.iter().map(|part| &**part).collect::<Vec<_>>().concat();
         self.grow(at + bytes.len() as u64)?;
         let result = self.fs.change(Operation::Write, |disk| {
             let time = disk.time;

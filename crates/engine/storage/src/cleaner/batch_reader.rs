@@ -89,12 +89,13 @@ impl<'a> BatchReader<'a> {
         if window.filled - window.at < wanted {
             window.bytes.copy_within(window.at..window.filled, 0);
             (window.filled, window.at) = (window.filled - window.at, 0);
-            window.bytes.resize(window.read_bytes.max(wanted), 0);
             let from = self.position + window.filled as u64;
-            let room = window.bytes.get_mut(window.filled..).unwrap_or_default();
             let rest = clamp::size(self.end.saturating_sub(from));
-            let room_len = room.len().min(rest);
-            let read = copy_at(self.file, room.get_mut(..room_len).unwrap_or_default(), from);
+            let len = window.read_bytes.max(wanted).min(window.filled.saturating_add(rest));
+            if window.bytes.len() < len {
+                window.bytes.resize(len, 0);
+            }
+            let read = copy_at(self.file, window.bytes.get_mut(window.filled..len).unwrap_or_default(), from);
             let read = read.map_err(|error| StorageError::io(self.path, error))?;
             window.filled += read;
             self.pace.did_io(read as u64);

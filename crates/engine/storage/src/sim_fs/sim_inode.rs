@@ -149,7 +149,7 @@ impl SimInode {
                 }
             }
         }
-        bytes.resize(clamp::size(len), 0);
+        set_len(&mut bytes, clamp::size(len));
         Self {
             now: bytes.clone(),
             durable: bytes,
@@ -160,6 +160,12 @@ impl SimInode {
             has_inode_marker: false,
         }
     }
+}
+
+/// Like `Vec::resize`, which writes one byte at a time in a debug build.
+fn set_len(bytes: &mut Vec<u8>, len: usize) {
+    bytes.truncate(len);
+    bytes.extend_from_slice(&vec![0; len - bytes.len()]);
 }
 
 impl Change {
@@ -177,7 +183,7 @@ impl Change {
             Self::Write { at, bytes } => (*at, Some(bytes)),
             Self::Zero { from, .. } => (*from, None),
             Self::Resize { len } => {
-                file.resize(clamp::size(*len), 0);
+                set_len(file, clamp::size(*len));
                 return;
             }
         };
@@ -189,7 +195,7 @@ impl Change {
             if kept(sector) {
                 let (from, to) = (at as usize, next as usize);
                 if file.len() < to {
-                    file.resize(to, 0);
+                    set_len(file, to);
                 }
                 match bytes {
                     Some(bytes) => {
