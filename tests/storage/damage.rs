@@ -10,6 +10,7 @@ use testkit::{Client, RawBatch};
 use tests::broker_process::BrokerProcess;
 use tests::cluster::Cluster;
 use tests::tiered::RemoteStore;
+use tests::tool::Tool;
 use tests::wait::until;
 
 use crate::operations::metrics::http::get;
@@ -21,6 +22,8 @@ const BATCHES: usize = 12;
 /// Positions within a batch.
 const LENGTH_FIELD: usize = 8;
 const PAYLOAD: usize = 1000;
+/// The position of the first producer id's last byte in a transaction index.
+const PRODUCER_ID_END: usize = 9;
 
 /// Writes more than one segment, in batches of two records.
 fn fill(client: &mut Client, topic: &str) {
@@ -277,4 +280,28 @@ fn a_running_controller_replaces_a_damaged_metadata_log() {
     let broker = broker.kill_and_restart();
     let listed = broker.ottla(&["topic", "list"]).stdout();
     assert!(["damaged", "after", "later"].iter().all(|name| listed.contains(name)), "{listed}");
+}
+
+#[test]
+#[ignore = "tier 2: needs go, kcat"]
+fn a_transaction_index_that_is_damaged_while_the_broker_runs_shows_no_aborted_record() {
+    let broker = BrokerProcess::start(&["group.initial.rebalance.delay.ms=0"]);
+    for name in ["input", "output"] {
+        broker.client().create_topic(topic(name, 1, 1));
+    }
+    let (address, expected) =
+        (broker.address().to_string(), (0..100).map(|n| format!("{n}\n")).collect::<String>());
+    let kcat = || Tool::new("kcat").args(["-b", &address, "-q"]);
+    kcat().args(["-P", "-t", "input"]).stdin(expected.as_str()).succeeds();
+    // It aborts some of its transactions.
+    Tool::go_member("franz_transact").args([&address, "moving", "input", "output"]).succeeds();
+
+    let index = first_segment(broker.data_dir(), "output").with_extension("txnindex");
+    let intact = fs::read(&index).unwrap();
+    let file = OpenOptions::new().write(true).open(&index).unwrap();
+    file.write_all_at(&[intact[PRODUCER_ID_END] ^ 0x10], PRODUCER_ID_END as u64).unwrap();
+
+    let read = kcat().args(["-C", "-e", "-t", "output", "-X", "isolation.level=read_committed"]).stdout();
+    assert_eq!(read, expected);
+    until("the index is rebuilt", || fs::read(&index).is_ok_and(|bytes| bytes == intact));
 }

@@ -162,20 +162,35 @@ fn parse_entry(entry: &str) -> Option<(TopicPartition, Offset)> {
         .then_some((TopicPartition { topic, partition }, Offset(offset)))
 }
 
+/// A value, or `-` if it is unknown.
+pub(crate) struct Word<T>(pub(crate) Option<T>);
+
+impl<T: std::fmt::Display> std::fmt::Display for Word<T> {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match &self.0 {
+            Some(value) => value.fmt(f),
+            None => f.write_str("-"),
+        }
+    }
+}
+
 /// Appends a line with the checksum of `text`. For files that only Ottla reads.
 pub(crate) fn with_checksum(text: String) -> String {
     let line = format!("{CHECKSUM} {}\n", crc32c::crc32c(text.as_bytes()));
     text + &line
 }
 
+/// Reverses [`with_checksum`]. Returns `None` if the checksum is wrong or missing.
+pub(crate) fn without_checksum(file: &str) -> Option<&str> {
+    let (text, line) = file.split_at(file.rfind(CHECKSUM)?);
+    (line == format!("{CHECKSUM} {}\n", crc32c::crc32c(text.as_bytes()))).then_some(text)
+}
+
 /// Reads a file that holds the result of [`with_checksum`], and returns the original text. Returns `None` if the file does not exist.
 pub(crate) fn load_checked(fs: &dyn Fs, path: &Path) -> Result<Option<String>, TextFileError> {
-    let Some(mut text) = load_text(fs, path)? else { return Ok(None) };
-    let line = text.split_off(text.rfind(CHECKSUM).unwrap_or(0));
-    if line != format!("{CHECKSUM} {}\n", crc32c::crc32c(text.as_bytes())) {
-        return Err(TextFileError::malformed(path, 0, "wrong checksum"));
-    }
-    Ok(Some(text))
+    let Some(file) = load_text(fs, path)? else { return Ok(None) };
+    let text = without_checksum(&file).ok_or_else(|| TextFileError::malformed(path, 0, "wrong checksum"))?;
+    Ok(Some(text.to_owned()))
 }
 
 /// Returns whether two texts have the same length and differ in one byte, as after a flipped bit.

@@ -5,6 +5,7 @@ use std::ops::Range;
 use model::Offset;
 
 use crate::epoch_cache::LeaderEpochCache;
+use crate::gap_limits::GapLimits;
 
 /// A part of a segment to verify, and what it must hold. It ends with its positions or its offsets, whichever is first.
 #[derive(Clone, Debug)]
@@ -24,18 +25,13 @@ pub struct Extent {
 
 impl Extent {
     /// Describes a whole segment of `bytes`.
-    pub(crate) fn of_segment(
-        offsets: Range<Offset>,
-        bytes: u64,
-        gaps_below: Offset,
-        holes_below: Offset,
-    ) -> Self {
+    pub(crate) fn of_segment(offsets: Range<Offset>, bytes: u64, limits: GapLimits) -> Self {
         Self {
             segment: offsets.start,
             positions: 0..bytes,
-            known_end: if offsets.end > holes_below { offsets.end } else { offsets.start },
+            known_end: if limits.allows_hole_before(offsets.end) { offsets.start } else { offsets.end },
             offsets,
-            gaps_below,
+            gaps_below: limits.gaps_below,
             epochs: LeaderEpochCache::default(),
             truncations: 0,
         }

@@ -99,7 +99,7 @@ pub struct Log {
     gaps: Option<Gaps>,
     /// Every later offset has a batch, except within `gaps`.
     gaps_below: Offset,
-    /// See [`Summary::holes_below`](crate::summary::Summary::holes_below).
+    /// See [`GapLimits::holes_below`](crate::gap_limits::GapLimits::holes_below).
     holes_below: Offset,
     /// A truncation or compaction failed halfway, so the files no longer match the in-memory state.
     failed: bool,
@@ -379,6 +379,12 @@ impl Log {
         {
             stored.epochs_changed = true;
         }
+    }
+
+    /// Replaces the leader epochs by those of another log with the same records, which knows where an epoch began within a gap.
+    pub(crate) fn adopt_epochs(&mut self, other: &Self) {
+        self.epochs = other.epochs.clone();
+        self.stored.iter_mut().for_each(|stored| stored.epochs_changed = true);
     }
 
     /// Takes over from another log with the same records. Inherits its producer state and leader epochs,

@@ -17,6 +17,7 @@ mod active_logs;
 mod changes;
 mod closed;
 mod closing;
+mod deletion_marker;
 mod deletions;
 mod duplicates;
 mod future_dir;

@@ -59,6 +59,17 @@ pub(crate) fn load_snapshot(
     Ok((Offset::NONE, ProducerState::default()))
 }
 
+/// Like [`load_snapshot`], among all snapshots at or below `offset`.
+pub(crate) fn load_snapshot_up_to(
+    location: &LogLocation,
+    offset: Offset,
+) -> Result<(Offset, ProducerState), StorageError> {
+    let failed = |error| StorageError::io(&location.dir, error);
+    let mut offsets = snapshots(&location.fs.read_dir(&location.dir).map_err(failed)?);
+    offsets.retain(|at| *at <= offset);
+    load_snapshot(location, &offsets).map_err(failed)
+}
+
 fn read_file(location: &LogLocation, path: &Path) -> io::Result<Vec<u8>> {
     let file = location.fs.open(path, Open::Read)?;
     let mut bytes = vec![0; usize::try_from(file.len()?).map_err(|_| io::ErrorKind::InvalidData)?];

@@ -32,6 +32,7 @@ mod scan;
 mod short;
 
 use std::io;
+use std::path::Path;
 use std::sync::Arc;
 
 use log_config::LogConfig;
@@ -40,8 +41,9 @@ use model::{Millis, Offset};
 use crate::epoch_cache::LeaderEpochCache;
 use crate::error::StorageError;
 use crate::fs::File;
+use crate::gap_limits::GapLimits;
 use crate::gaps::Gaps;
-use crate::location::{INDEX_SUFFIX, LogLocation};
+use crate::location::{INDEX_SUFFIX, LogLocation, TXN_INDEX_SUFFIX};
 use crate::producer_state::ProducerState;
 use crate::segment::Segment;
 use crate::summary::{Digest, Summary, hash_aborts};
@@ -202,7 +204,7 @@ fn recover_verified(
     let is_certain = match recover(location, config, (opening, false), has_journal, now) {
         Ok(loaded) if !loaded.contradicts(digest) => return Ok(loaded),
         Ok(_) => opening.trust == Trust::Closed,
-        Err(StorageError::Corrupt { path, .. }) if path.to_string_lossy().ends_with(INDEX_SUFFIX) => true,
+        Err(StorageError::Corrupt { path, .. }) if is_index(&path) => true,
         Err(StorageError::Io { source, .. }) if source.kind() == io::ErrorKind::InvalidData => true,
         Err(error) => return Err(error),
     };
@@ -213,6 +215,10 @@ fn recover_verified(
     Ok(loaded)
 }
 
+fn is_index(path: &Path) -> bool {
+    [INDEX_SUFFIX, TXN_INDEX_SUFFIX].iter().any(|suffix| path.to_string_lossy().ends_with(suffix))
+}
+
 fn recover(
     location: &Arc<LogLocation>,
     config: &LogConfig,
@@ -220,12 +226,7 @@ fn recover(
     has_journal: bool,
     now: Millis,
 ) -> Result<Loaded, StorageError> {
-    // The segments of a copy may be newer than its summary.
-    let summary =
-        summary.map(|it| Summary { holes_below: it.holes_below.filter(|_| !origin.is_copy()), ..it });
-    let or_start = |limit: Option<Offset>| {
-        limit.unwrap_or(Offset(i64::MAX)).max(hint.log_start_offset.unwrap_or_default())
-    };
+    let limits = summary.map_or(GapLimits::UNLIMITED, Summary::gap_limits);
     let files = Files::list(location)?;
     let mut segments = files.segments(location, now)?;
     remove_deleted(&mut segments, hint.log_start_offset.unwrap_or(Offset(0)))?;
@@ -253,8 +254,7 @@ fn recover(
         origin,
         hint,
         rebuilds,
-        gaps_below: or_start(summary.map(|it| it.gaps_below)),
-        holes_below: or_start(summary.map(Summary::holes_below)),
+        limits: limits.at_least(hint.log_start_offset.unwrap_or_default()),
         report: RecoveryReport::default(),
         stored_epochs: LeaderEpochCache::default(),
         gaps: None,
@@ -290,7 +290,8 @@ fn recover(
 impl Loaded {
     /// Returns whether the log has the records that `digest` describes, but other epochs or aborted transactions.
     fn contradicts(&self, digest: Option<Digest>) -> bool {
-        let is_comparable = |it: &Digest| it.start == self.log_start_offset && it.end <= self.log_end_offset;
+        // A tiered log starts earlier after a restart, if segments were about to be deleted.
+        let is_comparable = |it: &Digest| it.start >= self.log_start_offset && it.end <= self.log_end_offset;
         let (Some(files), Some(digest)) = (&self.files, digest.filter(is_comparable)) else { return false };
         let from = files
             .segments
@@ -299,7 +300,7 @@ impl Loaded {
             .map_or(digest.start, |it| it.base_offset);
         match hash_aborts(&files.segments, from..digest.end) {
             Ok(aborts) => Digest::new(digest.start..digest.end, &self.epochs, aborts) != digest,
-            Err(error) => error.kind() == io::ErrorKind::InvalidData,
+            Err(error) => matches!(error, StorageError::Corrupt { .. }),
         }
     }
 
@@ -329,9 +330,7 @@ struct Recovery {
     origin: Origin,
     /// The indexes and the leader epoch checkpoint are ignored.
     rebuilds: bool,
-    /// See [`Summary::gaps_below`]. Gaps among deleted records do not matter either.
-    gaps_below: Offset,
-    holes_below: Offset,
+    limits: GapLimits,
     trusted_below: Offset,
     /// The hint's recovery point, or 0.
     recovery_point: Offset,

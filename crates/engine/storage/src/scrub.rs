@@ -27,9 +27,11 @@ use crate::damage::Damage;
 use crate::error::StorageError;
 use crate::extent::Extent;
 use crate::fs::{Fs, Open, serving};
+use crate::gap_limits::GapLimits;
 use crate::location::{LOG_SUFFIX, parse_file_name};
 use crate::log::{Log, LogSlice, SegmentToCopy};
 use crate::log_manager::{Known, LogDir, LogManager, ManagedLog, Suspicion, dir_name};
+use crate::summary::Summary;
 use progress::Progress;
 pub use repair::{Copies, RepairError, check_copy, repair};
 use verify::verify;
@@ -123,9 +125,9 @@ impl Scrubber {
         let flushed = self.dir.flushed_offset(partition).unwrap_or(Offset(0));
         let ends = bases.iter().skip(1).copied().chain([flushed]).map(|end| end.min(flushed));
         let extents = bases.iter().zip(ends).filter(|(base, end)| *end > start.max(**base));
-        let limits = self.dir.summary(partition).map(|it| [it.gaps_below, it.holes_below()]);
-        let [gaps_below, holes_below] = limits.unwrap_or([Offset(i64::MAX); 2]).map(|it| it.max(start));
-        extents.map(|(base, end)| Extent::of_segment(*base..end, u64::MAX, gaps_below, holes_below)).collect()
+        let limits =
+            self.dir.summary(partition).map_or(GapLimits::UNLIMITED, Summary::gap_limits).at_least(start);
+        extents.map(|(base, end)| Extent::of_segment(*base..end, u64::MAX, limits)).collect()
     }
 
     /// Examines the suspects of the directory, opening their logs if necessary. `pace` should not throttle: readers may be waiting.

@@ -10,6 +10,7 @@ use model::{Millis, Offset, clamp};
 use crate::damage::Damage;
 use crate::error::StorageError;
 use crate::fs::{File, FileSlot};
+use crate::gap_limits::GapLimits;
 use crate::location::{DELETED_SUFFIX, INDEX_SUFFIX, LOG_SUFFIX, LogLocation, SEGMENT_SUFFIXES};
 use crate::offset_index::OffsetIndex;
 use crate::reader::HeaderScan;
@@ -66,7 +67,6 @@ impl Segment {
         Self {
             index: OffsetIndex::new(Arc::clone(location), base_offset),
             time_index: TimeIndex::new(Arc::clone(location), base_offset),
-            txn_index: TxnIndex::new(Arc::clone(location), base_offset),
             max_timestamp: Some(MaxTimestamp { timestamp: NO_TIMESTAMP, offset: base_offset }),
             has_seen_all: true,
             ..Self::existing(location, base_offset, 0, now)
@@ -82,7 +82,7 @@ impl Segment {
             size,
             index: OffsetIndex::existing(Arc::clone(location), base_offset),
             time_index: TimeIndex::existing(Arc::clone(location), base_offset),
-            txn_index: TxnIndex::new(Arc::clone(location), base_offset),
+            txn_index: TxnIndex::existing(Arc::clone(location), base_offset),
             bytes_since_index_entry: 0,
             created: now,
             max_timestamp: None,
@@ -95,6 +95,7 @@ impl Segment {
     /// Returns the same segment with the file names of `location`.
     pub(crate) fn at(&self, location: &Arc<LogLocation>) -> Self {
         Self {
+            txn_index: self.txn_index.at(Arc::clone(location)),
             max_timestamp: self.max_timestamp,
             has_seen_all: self.has_seen_all,
             first_timestamp: self.first_timestamp,
@@ -308,8 +309,8 @@ impl Segment {
 
     /// Returns an offset up to which the segment once had batches. That is `end`, where the next segment begins, unless a hole is
     /// legitimate there. Then the time index is the only evidence.
-    pub(crate) fn known_end(&self, end: Offset, holes_below: Offset) -> Result<Offset, StorageError> {
-        if end > holes_below {
+    pub(crate) fn known_end(&self, end: Offset, limits: GapLimits) -> Result<Offset, StorageError> {
+        if !limits.allows_hole_before(end) {
             return Ok(end);
         }
         let last = self.time_index.last().map_err(|error| self.failed(error))?;
@@ -320,8 +321,8 @@ impl Segment {
     }
 
     /// Returns whether the file is empty although it should have batches.
-    pub(crate) fn is_emptied(&self, end: Offset, holes_below: Offset) -> Result<bool, StorageError> {
-        Ok(self.size == 0 && self.known_end(end, holes_below)? > self.base_offset)
+    pub(crate) fn is_emptied(&self, end: Offset, limits: GapLimits) -> Result<bool, StorageError> {
+        Ok(self.size == 0 && self.known_end(end, limits)? > self.base_offset)
     }
 
     pub(crate) fn missing_batches(&self, from: Offset) -> StorageError {
@@ -410,10 +411,10 @@ impl Segment {
         let position = first_to_go.position;
         let file = self.file()?;
         let cut = first_to_go.header.base_offset;
+        self.txn_index.truncate_to(cut)?;
         let truncated = (|| {
             self.index.truncate_to_position(position)?;
             self.time_index.truncate_to(cut)?;
-            self.txn_index.truncate_to(cut)?;
             file.set_len(position)
         })();
         truncated.map_err(|error| self.failed(error))?;
@@ -507,11 +508,8 @@ impl Segment {
     /// Removes the index entries of batches at or after `offset`, and returns the position in the last
     /// remaining one.
     pub(crate) fn keep_below(&mut self, offset: Offset) -> Result<u64, StorageError> {
-        let kept = (|| {
-            self.txn_index.truncate_to(offset)?;
-            self.time_index.truncate_to(offset)?;
-            self.index.keep_before(offset)
-        })();
+        self.txn_index.truncate_to(offset)?;
+        let kept = self.time_index.truncate_to(offset).and_then(|()| self.index.keep_before(offset));
         kept.map_err(|error| self.failed(error))
     }
 
@@ -528,6 +526,7 @@ impl Segment {
             slot: std::mem::take(&mut self.slot),
             ..Self::new(&self.location, self.base_offset, self.created)
         };
+        self.txn_index.mark_absent();
         Ok(())
     }
 }

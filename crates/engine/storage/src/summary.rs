@@ -1,36 +1,60 @@
 //! The facts about a log by which damage to its other files is recognized. Kafka's formats have no checksum for those files, and do not
 //! tell a gap that compaction left from a lost segment.
 
-use std::io;
+use std::fmt;
 use std::ops::Range;
 
 use model::{Offset, Uuid};
 
+use crate::checkpoint::Word;
 use crate::epoch_cache::LeaderEpochCache;
+use crate::error::StorageError;
+use crate::gap_limits::GapLimits;
 use crate::segment::Segment;
 
 /// Stored with the log's checkpointed offsets.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Summary {
     pub(crate) topic_id: Uuid,
-    /// Every later offset has a batch. It is durable before a gap is.
+    /// See [`GapLimits`]. Each limit is durable before a gap below it is.
     pub(crate) gaps_below: Offset,
-    /// A segment that begins after this offset begins exactly where the batches before it end, even if compaction has left gaps within
-    /// segments. It is durable before a *hole*, a gap between two segments, is. `None` if an earlier release wrote the summary.
+    /// `None` if an earlier release wrote the summary.
     pub(crate) holes_below: Option<Offset>,
-    /// `None` while those files are being changed.
+    /// `None` if the log has no durable records, or a transaction index could not be read.
     pub(crate) digest: Option<Digest>,
 }
 
 impl Summary {
-    /// Returns the offset from which a hole is damage.
-    pub(crate) fn holes_below(self) -> Offset {
-        self.holes_below.map_or(self.gaps_below, |it| it.min(self.gaps_below))
+    pub(crate) fn gap_limits(self) -> GapLimits {
+        let Self { gaps_below, holes_below, .. } = self;
+        GapLimits { gaps_below, holes_below: holes_below.map_or(gaps_below, |it| it.min(gaps_below)) }
+    }
+
+    /// Parses the words that [`fmt::Display`] writes. Earlier releases wrote fewer of them.
+    pub(crate) fn parse(words: &[&str]) -> Option<Self> {
+        let offset = |index: usize| words.get(index)?.parse().ok().map(Offset);
+        let digest =
+            || Some(Digest { start: offset(2)?, end: offset(3)?, hash: words.get(4)?.parse().ok()? });
+        Some(Self {
+            topic_id: words.first()?.parse().ok()?,
+            gaps_below: offset(1)?,
+            holes_below: offset(5),
+            digest: digest(),
+        })
+    }
+}
+
+impl fmt::Display for Summary {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { topic_id, gaps_below, holes_below, digest } = *self;
+        let [from, to, holes_below] =
+            [digest.map(|it| it.start), digest.map(|it| it.end), holes_below].map(Word);
+        write!(f, "{topic_id} {gaps_below} {from} {to} {} {holes_below}", Word(digest.map(|it| it.hash)))
     }
 }
 
 /// A hash of the leader epochs and aborted transactions of a log's durable records. Both can be rebuilt from the batches, so an outdated
-/// digest only costs time.
+/// digest only costs time. A change that removes records first stores a digest of those that remain, so that no crash leaves them unverified.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Digest {
     /// The local log start offset.
@@ -52,7 +76,7 @@ impl Digest {
 }
 
 /// Returns a hash of the transaction index entries whose markers lie at `offsets`. Those of adjacent ranges add up.
-pub(crate) fn hash_aborts(segments: &[Segment], offsets: Range<Offset>) -> io::Result<u64> {
+pub(crate) fn hash_aborts(segments: &[Segment], offsets: Range<Offset>) -> Result<u64, StorageError> {
     let first = segments.partition_point(|segment| segment.base_offset <= offsets.start).saturating_sub(1);
     let (mut sum, mut entries) = (0u64, Vec::new());
     for segment in segments.iter().skip(first) {

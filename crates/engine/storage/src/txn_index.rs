@@ -1,16 +1,17 @@
 //! Aborted transactions of a segment: `<base offset>.txnindex`, in the order of their markers.
 //!
-//! Kafka's format has no checksum. Between two starts, the log's digest covers the file. While the log is open, a checksum in memory does, so
-//! that compaction, an upload or a new digest cannot make damage permanent.
+//! Kafka's format has no checksum. Between two starts, the log's digest covers the file. While the log is open, every read is verified
+//! against checksums in memory, so damage reaches neither a consumer, nor compaction, nor an upload, nor the next digest.
 
 use std::io::{self, IoSlice};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use model::{Offset, ProducerId, clamp};
-use parking_lot::Mutex;
+use model::{Offset, ProducerId};
+use parking_lot::{MappedMutexGuard, Mutex, MutexGuard};
 
-use crate::fs::mapped_reads::{append_to, inspect};
+use crate::error::StorageError;
+use crate::fs::mapped_reads::inspect;
 use crate::fs::{File, FileSlot};
 use crate::location::{LogLocation, TXN_INDEX_SUFFIX};
 
@@ -26,8 +27,8 @@ pub struct AbortedTxn {
 }
 
 const ENTRY_BYTES: usize = 34;
-/// Number of entries read at a time.
-const ENTRIES_AT_ONCE: u64 = 120;
+/// The unit in which an index is read and verified: 120 entries.
+const BLOCK_BYTES: usize = 120 * ENTRY_BYTES;
 
 impl AbortedTxn {
     fn encode(&self) -> [u8; ENTRY_BYTES] {
@@ -55,37 +56,83 @@ impl AbortedTxn {
     }
 }
 
-/// The CRC-32C of an index's entries.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Checksum {
-    /// The file has not been read in full yet.
-    Unknown,
-    Known(u32),
-    /// The file has changed by itself.
-    Mismatch,
+/// What an index file must contain, block by block. Only the last block can be shorter than [`BLOCK_BYTES`].
+#[derive(Clone, Debug, Default)]
+struct Blocks(Vec<Block>);
+
+#[derive(Clone, Copy, Debug)]
+struct Block {
+    bytes: usize,
+    crc: u32,
+    /// The marker offset of the last entry.
+    last_offset: Offset,
+}
+
+impl Blocks {
+    fn bytes(&self) -> u64 {
+        self.0.last().map_or(0, |last| ((self.0.len() - 1) * BLOCK_BYTES + last.bytes) as u64)
+    }
+
+    fn push(&mut self, entry: &AbortedTxn) {
+        let (bytes, crc) =
+            self.0.pop_if(|last| last.bytes < BLOCK_BYTES).map_or((0, 0), |it| (it.bytes, it.crc));
+        let crc = crc32c::crc32c_append(crc, &entry.encode());
+        self.0.push(Block { bytes: bytes + ENTRY_BYTES, crc, last_offset: entry.last_offset });
+    }
+
+    /// Returns the number of the first block that has a marker at or after `offset`.
+    fn first_ending_at(&self, offset: Offset) -> usize {
+        self.0.partition_point(|block| block.last_offset < offset)
+    }
+
+    /// Describes the entries of `file` before the first one that is malformed, or that `is_kept` rejects.
+    fn scan(file: &dyn File, is_kept: impl Fn(&AbortedTxn) -> bool) -> io::Result<Self> {
+        let (mut blocks, len) = (Self::default(), file.len()?);
+        for at in (0..len).step_by(BLOCK_BYTES) {
+            if blocks.bytes() < at {
+                break;
+            }
+            let entries = inspect(file, at, (len - at).min(BLOCK_BYTES as u64) as usize, decode_all)?;
+            entries.iter().take_while(|it| is_kept(it)).for_each(|entry| blocks.push(entry));
+        }
+        Ok(blocks)
+    }
+}
+
+fn decode_all(bytes: &[u8]) -> Vec<AbortedTxn> {
+    bytes.chunks_exact(ENTRY_BYTES).map_while(AbortedTxn::decode).collect()
 }
 
 /// The transaction index of one segment. There is no file before the first entry.
+///
+/// The methods that read entries return `Corrupt` if the file is damaged. The scrubber then rebuilds it.
 #[derive(Debug)]
 pub(crate) struct TxnIndex {
     location: Arc<LogLocation>,
     base_offset: Offset,
     slot: FileSlot,
-    /// Caches that the file does not exist. Most segments never get one, and every read-committed fetch
-    /// checks.
+    /// Caches that the file does not exist. Most segments never get one.
     is_absent: AtomicBool,
-    checksum: Mutex<Checksum>,
+    /// `None` until an existing file is first read. Recovery does that when it verifies the digest.
+    blocks: Mutex<Option<Blocks>>,
 }
 
 impl TxnIndex {
-    pub(crate) fn new(location: Arc<LogLocation>, base_offset: Offset) -> Self {
-        let (is_absent, checksum) = (AtomicBool::new(false), Mutex::new(Checksum::Unknown));
-        Self { location, base_offset, slot: FileSlot::default(), is_absent, checksum }
+    /// Describes an index whose file may exist.
+    pub(crate) fn existing(location: Arc<LogLocation>, base_offset: Offset) -> Self {
+        let (slot, is_absent, blocks) = Default::default();
+        Self { location, base_offset, slot, is_absent, blocks }
+    }
+
+    /// Returns the same index with the file name of `location`.
+    pub(crate) fn at(&self, location: Arc<LogLocation>) -> Self {
+        Self { blocks: Mutex::new(self.blocks.lock().clone()), ..Self::existing(location, self.base_offset) }
     }
 
     /// Records that the file does not exist.
-    pub(crate) fn mark_absent(&mut self) {
-        *self.is_absent.get_mut() = true;
+    pub(crate) fn mark_absent(&self) {
+        self.is_absent.store(true, Ordering::Relaxed);
+        *self.blocks.lock() = Some(Blocks::default());
     }
 
     /// Returns the file, if it exists.
@@ -102,83 +149,81 @@ impl TxnIndex {
         }
     }
 
-    /// Appends an entry and returns the file, which the caller must sync.
-    pub(crate) fn push(&self, aborted: AbortedTxn) -> io::Result<Arc<dyn File>> {
-        let file = self.location.create(&self.slot, self.base_offset, TXN_INDEX_SUFFIX)?;
-        self.is_absent.store(false, Ordering::Relaxed);
-        // Overwrite any partial entry left by a failed write.
-        let (len, entry) = (file.len()?, aborted.encode());
-        let written = file.write_at(&[IoSlice::new(&entry)], len - len % ENTRY_BYTES as u64);
-        let mut checksum = self.checksum.lock();
-        if let Checksum::Known(crc) = *checksum {
-            // A failed write may have stored the entry all the same.
-            *checksum = if written.is_ok() {
-                Checksum::Known(crc32c::crc32c_append(crc, &entry))
-            } else {
-                Checksum::Unknown
-            };
+    fn blocks(&self) -> Result<MappedMutexGuard<'_, Blocks>, StorageError> {
+        let mut known = self.blocks.lock();
+        if known.is_none()
+            && let Some(file) = self.file().map_err(|error| self.failed(error))?
+        {
+            let found = Blocks::scan(&*file, |_| true).map_err(|error| self.failed(error))?;
+            // A failed write may have left a partial entry.
+            if file.len().map_err(|error| self.failed(error))? >= found.bytes() + ENTRY_BYTES as u64 {
+                return Err(self.corrupt(found.bytes(), "the entry is malformed"));
+            }
+            *known = Some(found);
         }
-        written.map(|()| file)
+        Ok(MutexGuard::map(known, Option::get_or_insert_default))
+    }
+
+    /// Returns the entries of the block with this number.
+    fn read(&self, number: usize, block: Block) -> Result<Vec<AbortedTxn>, StorageError> {
+        let at = (number * BLOCK_BYTES) as u64;
+        let Some(file) = self.file().map_err(|error| self.failed(error))? else {
+            return Err(self.corrupt(at, "the file is missing"));
+        };
+        let verified = |bytes: &[u8]| (crc32c::crc32c(bytes) == block.crc).then(|| decode_all(bytes));
+        match inspect(&*file, at, block.bytes, verified) {
+            Ok(entries) => {
+                entries.ok_or_else(|| self.corrupt(at, "the entries differ from those that were written"))
+            }
+            Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => {
+                Err(self.corrupt(at, "the file is too short"))
+            }
+            Err(error) => Err(self.failed(error)),
+        }
+    }
+
+    fn failed(&self, error: io::Error) -> StorageError {
+        StorageError::io(&self.location.path(self.base_offset, TXN_INDEX_SUFFIX), error)
+    }
+
+    fn corrupt(&self, position: u64, reason: &str) -> StorageError {
+        let path = self.location.path(self.base_offset, TXN_INDEX_SUFFIX);
+        StorageError::Corrupt { path, position, reason: reason.to_owned() }
+    }
+
+    /// Appends an entry and returns the file, which the caller must sync. The next call overwrites what a failed one has written.
+    pub(crate) fn push(&self, aborted: AbortedTxn) -> Result<Arc<dyn File>, StorageError> {
+        let mut blocks = self.blocks()?;
+        let file = self.create_file()?;
+        file.write_at(&[IoSlice::new(&aborted.encode())], blocks.bytes())
+            .map_err(|error| self.failed(error))?;
+        blocks.push(&aborted);
+        Ok(file)
+    }
+
+    /// Returns the offset of the last marker.
+    pub(crate) fn last_offset(&self) -> Result<Option<Offset>, StorageError> {
+        Ok(self.blocks()?.0.last().map(|block| block.last_offset))
     }
 
     /// Returns all entries, ordered by last offset.
-    ///
-    /// # Errors
-    /// `InvalidData` if they are malformed, or differ from those of an earlier call and the later changes.
-    pub(crate) fn load(&self) -> io::Result<Vec<AbortedTxn>> {
-        let decode = |bytes: &[u8]| {
-            (crc32c::crc32c(bytes), bytes.chunks_exact(ENTRY_BYTES).map(AbortedTxn::decode).collect())
-        };
-        let (crc, entries): (u32, Option<Vec<AbortedTxn>>) = match self.file()? {
-            Some(file) => {
-                let len = usize::try_from(file.len()?).map_err(|_| io::ErrorKind::InvalidData)?;
-                inspect(&*file, 0, len - len % ENTRY_BYTES, decode)?
-            }
-            None => decode(&[]),
-        };
-        self.compare(crc);
-        self.check_undamaged()?;
-        entries.ok_or_else(|| io::ErrorKind::InvalidData.into())
-    }
-
-    fn compare(&self, found: u32) {
-        let mut checksum = self.checksum.lock();
-        match *checksum {
-            Checksum::Unknown => *checksum = Checksum::Known(found),
-            Checksum::Known(expected) if expected != found => {
-                *checksum = Checksum::Mismatch;
-                let path = self.location.path(self.base_offset, TXN_INDEX_SUFFIX);
-                tracing::error!(path = %path.display(), "a transaction index is damaged; restart the broker to rebuild it, and check the disk");
-            }
-            Checksum::Known(_) | Checksum::Mismatch => {}
-        }
-    }
-
-    fn check_undamaged(&self) -> io::Result<()> {
-        if *self.checksum.lock() == Checksum::Mismatch {
-            return Err(io::Error::new(
-                io::ErrorKind::InvalidData,
-                "the transaction index is damaged; restart the broker to rebuild it",
-            ));
-        }
-        Ok(())
+    pub(crate) fn load(&self) -> Result<Vec<AbortedTxn>, StorageError> {
+        let mut entries = Vec::new();
+        self.find(Offset(i64::MIN), Offset(i64::MAX), &mut entries)?;
+        Ok(entries)
     }
 
     /// Adds to `found` the transactions that were aborted at or after `from` and began before `to`. Returns
     /// true if no later index can hold more of them.
-    pub(crate) fn find(&self, from: Offset, to: Offset, found: &mut Vec<AbortedTxn>) -> io::Result<bool> {
-        self.check_undamaged()?;
-        let Some(file) = self.file()? else { return Ok(false) };
-        let count = file.len()? / ENTRY_BYTES as u64;
-        let mut next = first_ending_at(&*file, count, from)?;
-        let mut bytes = Vec::new();
-        while next < count {
-            let entries = (count - next).min(ENTRIES_AT_ONCE);
-            bytes.clear();
-            let len = clamp::size(entries) * ENTRY_BYTES;
-            append_to(&*file, next * ENTRY_BYTES as u64, len, &mut bytes)?;
-            for entry in bytes.chunks_exact(ENTRY_BYTES) {
-                let entry = AbortedTxn::decode(entry).ok_or(io::ErrorKind::InvalidData)?;
+    pub(crate) fn find(
+        &self,
+        from: Offset,
+        to: Offset,
+        found: &mut Vec<AbortedTxn>,
+    ) -> Result<bool, StorageError> {
+        let blocks = self.blocks()?;
+        for (number, block) in blocks.0.iter().enumerate().skip(blocks.first_ending_at(from)) {
+            for entry in self.read(number, *block)?.into_iter().filter(|it| it.last_offset >= from) {
                 if entry.first_offset < to {
                     found.push(entry);
                 }
@@ -187,39 +232,50 @@ impl TxnIndex {
                     return Ok(true);
                 }
             }
-            next += entries;
         }
         Ok(false)
     }
 
     /// Removes the transactions that ended at or after `offset`, and any garbage left by a power loss.
-    pub(crate) fn truncate_to(&self, offset: Offset) -> io::Result<()> {
-        let Some(file) = self.file()? else { return Ok(()) };
-        let len = usize::try_from(file.len()?).map_err(|_| io::ErrorKind::InvalidData)?;
-        // This rejects an all-zero entry: a marker is never the first record of its transaction.
-        let is_kept = |it: &AbortedTxn| it.first_offset < it.last_offset && it.last_offset < offset;
-        let kept = inspect(&*file, 0, len, |bytes| {
-            bytes.chunks_exact(ENTRY_BYTES).map_while(AbortedTxn::decode).take_while(is_kept).count()
-        })?;
-        let mut checksum = self.checksum.lock();
-        if *checksum != Checksum::Mismatch {
-            *checksum = Checksum::Unknown;
-        }
-        file.set_len((kept * ENTRY_BYTES) as u64)
+    pub(crate) fn truncate_to(&self, offset: Offset) -> Result<(), StorageError> {
+        let failed = |error| self.failed(error);
+        let (file, mut known) = (self.file().map_err(failed)?, self.blocks.lock());
+        let kept = match (&*known, &file) {
+            (Some(blocks), _) => {
+                let number = blocks.first_ending_at(offset);
+                let mut kept = Blocks(blocks.0.iter().take(number).copied().collect());
+                if let Some(block) = blocks.0.get(number) {
+                    let entries = self.read(number, *block)?;
+                    entries
+                        .iter()
+                        .take_while(|it| it.last_offset < offset)
+                        .for_each(|entry| kept.push(entry));
+                }
+                kept
+            }
+            // This rejects an all-zero entry: a marker is never the first record of its transaction.
+            (None, Some(file)) => {
+                Blocks::scan(&**file, |it| it.first_offset < it.last_offset && it.last_offset < offset)
+                    .map_err(failed)?
+            }
+            (None, None) => Blocks::default(),
+        };
+        file.map_or(Ok(()), |file| file.set_len(kept.bytes())).map_err(failed)?;
+        *known = Some(kept);
+        Ok(())
     }
 
     /// Creates the file even without entries, so that it can replace one that has entries.
-    pub(crate) fn create_file(&self) -> io::Result<Arc<dyn File>> {
+    pub(crate) fn create_file(&self) -> Result<Arc<dyn File>, StorageError> {
         self.is_absent.store(false, Ordering::Relaxed);
-        self.location.create(&self.slot, self.base_offset, TXN_INDEX_SUFFIX)
+        self.location
+            .create(&self.slot, self.base_offset, TXN_INDEX_SUFFIX)
+            .map_err(|error| self.failed(error))
     }
 
-    /// Removes the file if it has no entries.
+    /// Removes the file if the index has no entries.
     pub(crate) fn remove_if_empty(&self) -> io::Result<()> {
-        match self.file()? {
-            Some(file) if file.is_empty()? => self.remove(),
-            _ => Ok(()),
-        }
+        if matches!(self.last_offset(), Ok(None)) { self.remove() } else { Ok(()) }
     }
 
     pub(crate) fn close(&self) {
@@ -227,19 +283,11 @@ impl TxnIndex {
     }
 
     pub(crate) fn remove(&self) -> io::Result<()> {
-        *self.checksum.lock() = Checksum::Unknown;
-        self.location.remove(&self.slot, self.base_offset, TXN_INDEX_SUFFIX)
+        self.location.remove(&self.slot, self.base_offset, TXN_INDEX_SUFFIX)?;
+        self.mark_absent();
+        Ok(())
     }
 }
 
-/// Returns the index of the first entry whose transaction ended at or after `offset`.
-fn first_ending_at(file: &dyn File, count: u64, offset: Offset) -> io::Result<u64> {
-    let (mut low, mut high) = (0, count);
-    while low < high {
-        let middle = u64::midpoint(low, high);
-        let entry = inspect(file, middle * ENTRY_BYTES as u64, ENTRY_BYTES, AbortedTxn::decode)?;
-        let entry = entry.ok_or(io::ErrorKind::InvalidData)?;
-        if entry.last_offset < offset { low = middle + 1 } else { high = middle }
-    }
-    Ok(low)
-}
+#[cfg(test)]
+mod tests;

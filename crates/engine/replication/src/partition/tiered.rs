@@ -191,7 +191,7 @@ impl Partition {
         let open = state.open.as_ref().ok_or(PartitionError::Offline)?;
         let mut log = open.log.lock()?;
         let last_stable_offset = offsets(&mut log, open.high_watermark()).last_stable_offset;
-        let aborted = log.aborted_transactions(from, to).map_err(PartitionError::Storage)?;
+        let aborted = log.aborted_transactions(from, to).map_err(|error| failed(&open.log, error))?;
         Ok((aborted, last_stable_offset))
     }
 

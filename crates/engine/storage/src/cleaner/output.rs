@@ -83,9 +83,9 @@ impl<'a> Output<'a> {
         let path = self.segment.path();
         let failed = |error| StorageError::io(&path, error);
         // Create the transaction index even if it is empty: it replaces the old segment's.
-        self.segment.txn_index.create_file().map_err(failed)?;
+        self.segment.txn_index.create_file()?;
         for aborted in aborted {
-            self.segment.txn_index.push(*aborted).map_err(failed)?;
+            self.segment.txn_index.push(*aborted)?;
         }
         let files = self.segment.seal()?;
         files.iter().try_for_each(|file| file.sync_data()).map_err(failed)?;

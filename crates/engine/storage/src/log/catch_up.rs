@@ -7,7 +7,6 @@
 //!
 //! Until then the log stays readable, and every write fails with the OS error.
 
-use std::io;
 use std::sync::atomic::Ordering;
 
 use super::stored::Stored;
@@ -40,7 +39,7 @@ impl Log {
             stored.has_torn_end = false;
         }
         while let Some(aborted) = stored.unindexed.first().copied() {
-            stored.index(aborted).map_err(failed)?;
+            stored.index(aborted)?;
             stored.unindexed.remove(0);
             // A flush already in progress does not sync this entry.
             self.flush_ceiling.fetch_min(aborted.last_offset.0, Ordering::Relaxed);
@@ -65,7 +64,7 @@ impl Stored {
     ///
     /// # Errors
     /// The transaction is not in the index yet. Readers still see it as aborted.
-    pub(super) fn note_aborted(&mut self, aborted: AbortedTxn) -> io::Result<()> {
+    pub(super) fn note_aborted(&mut self, aborted: AbortedTxn) -> Result<(), StorageError> {
         // Index entries must be in marker order.
         let indexed = if self.unindexed.is_empty() { self.index(aborted) } else { Ok(()) };
         if indexed.is_err() || !self.unindexed.is_empty() {
@@ -74,7 +73,7 @@ impl Stored {
         indexed
     }
 
-    fn index(&mut self, aborted: AbortedTxn) -> io::Result<()> {
+    fn index(&mut self, aborted: AbortedTxn) -> Result<(), StorageError> {
         let file = self.active().txn_index.push(aborted)?;
         self.unsynced.file(aborted.last_offset, file);
         self.unsynced.dir(aborted.last_offset);

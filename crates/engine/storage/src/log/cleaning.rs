@@ -144,7 +144,7 @@ impl Log {
     /// Plans a run over the segments that end at or before `up_to`.
     ///
     /// # Errors
-    /// `Io`.
+    /// `Corrupt`, `Io`.
     pub(crate) fn cleaning_plan(&self, up_to: Offset) -> Result<CleaningPlan, StorageError> {
         let mut segments = Vec::new();
         let sealed = self.stored.iter().flat_map(|stored| stored.segments.windows(2));
@@ -161,10 +161,6 @@ impl Log {
                 index_bytes: u64::from(segment.index.len().map_err(failed)?) * 8,
                 time_index_bytes: u64::from(segment.time_index.len().map_err(failed)?) * 12,
             });
-        }
-        // With a damaged index, compaction would remove committed records. A transaction can end in any later segment.
-        for segment in self.stored.iter().flat_map(|stored| &stored.segments) {
-            segment.txn_index.load().map_err(|error| StorageError::io(&segment.path(), error))?;
         }
         let aborted = match (segments.first(), segments.last()) {
             (Some(first), Some(last)) => self.aborted_transactions(first.base_offset, last.end_offset)?,

@@ -1,4 +1,4 @@
-//! The log operations that finding and repairing damage needs. Each is short and runs under the log's lock.
+//! The log operations that finding and repairing damage needs. They run under the log's lock, and only the rebuild of a transaction index is slow.
 
 use std::path::PathBuf;
 
@@ -7,6 +7,7 @@ use model::{Millis, Offset};
 use super::{Log, SegmentShape, StorageError};
 use crate::damage::Damage;
 use crate::extent::Extent;
+use crate::producer_replay::replay;
 use crate::segment::Segment;
 use crate::txn_index::AbortedTxn;
 
@@ -45,7 +46,7 @@ impl Log {
             index_bytes: 0,
             time_index_bytes: 0,
         };
-        let known_end = segment.known_end(end_offset, self.holes_below()).unwrap_or(base_offset);
+        let known_end = segment.known_end(end_offset, self.gap_limits()).unwrap_or(base_offset);
         Some(SegmentView {
             path: segment.path(),
             shape,
@@ -61,23 +62,18 @@ impl Log {
     pub(super) fn extent_of(&self, segment: &Segment, end: Offset) -> Extent {
         Extent {
             truncations: self.truncations,
-            ..Extent::of_segment(
-                segment.base_offset..end,
-                segment.size,
-                self.gaps_below(),
-                self.holes_below(),
-            )
+            ..Extent::of_segment(segment.base_offset..end, segment.size, self.gap_limits())
         }
     }
 
     /// Records the sealed segments that have lost all their batches as damaged, before compaction can take them for its own work.
     pub(super) fn find_emptied_segments(&mut self) -> Result<(), StorageError> {
-        let holes_below = self.holes_below();
+        let limits = self.gap_limits();
         let Some(stored) = &mut self.stored else { return Ok(()) };
         let mut segments = stored.segments.iter_mut().peekable();
         while let (Some(segment), Some(to)) = (segments.next(), segments.peek().map(|next| next.base_offset))
         {
-            if to > self.log_start_offset && segment.is_emptied(to, holes_below)? {
+            if to > self.log_start_offset && segment.is_emptied(to, limits)? {
                 segment.damage = vec![Damage::missing(segment.base_offset, segment.base_offset..to, 0)];
             }
         }
@@ -106,7 +102,7 @@ impl Log {
     /// `Corrupt` if a segment there is damaged or lacks its last batches. Afterwards, nothing would reveal that.
     pub(crate) fn allow_compaction(&mut self, start: Offset, end: Offset) -> Result<(), StorageError> {
         // Earlier segments were checked when they were compacted.
-        let checked_below = self.holes_below().max(start.min(self.gaps_below()));
+        let checked_below = self.gap_limits().holes_below.max(start.min(self.gaps_below()));
         for pair in self.stored.iter().flat_map(|stored| stored.segments.windows(2)) {
             let [segment, next] = pair else { continue };
             if let Some(damage) =
@@ -144,8 +140,22 @@ impl Log {
             self.roll(self.log_end_offset, now)?;
         }
         let Some(segment) = self.segment_mut(base_offset) else { return Ok(Default::default()) };
-        let aborted = segment.txn_index.load().map_err(|error| StorageError::io(&segment.path(), error))?;
-        Ok((segment.damage.clone(), aborted))
+        let damage = segment.damage.clone();
+        match segment.txn_index.load() {
+            // Damaged batches may include markers.
+            Err(StorageError::Corrupt { .. }) if damage.is_empty() => {
+                Ok((damage, self.replay_aborted(base_offset)?))
+            }
+            loaded => Ok((damage, loaded?)),
+        }
+    }
+
+    /// Derives the transaction index of the sealed segment at `base_offset` from its batches.
+    fn replay_aborted(&self, base_offset: Offset) -> Result<Vec<AbortedTxn>, StorageError> {
+        let Some(stored) = &self.stored else { return Ok(Vec::new()) };
+        let end = stored.end_of(stored.segment_of(base_offset), self.log_end_offset);
+        let mut producers = self.producers_at(base_offset)?;
+        replay(&stored.segments, base_offset, end, &mut producers, self.producers.last_written())
     }
 
     fn segment_mut(&mut self, base_offset: Offset) -> Option<&mut Segment> {

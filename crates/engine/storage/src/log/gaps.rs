@@ -6,6 +6,7 @@
 use model::Offset;
 
 use super::Log;
+use crate::gap_limits::GapLimits;
 use crate::gaps::Gaps;
 use crate::recovery::Opening;
 
@@ -23,9 +24,10 @@ impl Log {
         self.gaps_below = self.gaps_below.max(end);
     }
 
-    /// Returns the offset from which a hole is damage.
-    pub(crate) fn holes_below(&self) -> Offset {
-        self.holes_below.max(self.log_start_offset).min(self.gaps_below())
+    pub(crate) fn gap_limits(&self) -> GapLimits {
+        let gaps_below = self.gaps_below();
+        GapLimits { gaps_below, holes_below: self.holes_below.min(gaps_below) }
+            .at_least(self.log_start_offset)
     }
 
     /// Like [`Self::allow_gaps`], for holes too.
@@ -36,6 +38,7 @@ impl Log {
 
     /// Accepts those holes of a recovered log that its summary cannot know of.
     pub(super) fn accept_unrecorded_holes(&mut self, Opening { origin, summary, .. }: Opening) {
+        // The segments of a copy may be newer than its summary.
         let is_recorded = !origin.is_copy() && summary.is_some_and(|it| it.holes_below.is_some());
         let from = match self.gaps {
             Some(gaps) if is_recorded => gaps.from,

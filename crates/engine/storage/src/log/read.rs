@@ -71,7 +71,7 @@ impl Log {
             let next = start.map_or(reading.end, |(base_offset, _)| base_offset);
             if next > wanted
                 && (next > self.gaps_below()
-                    || start.is_none() && segment.known_end(next, self.holes_below())? > wanted)
+                    || start.is_none() && segment.known_end(next, self.gap_limits())? > wanted)
             {
                 return Err(segment.missing_batches(wanted));
             }
@@ -92,7 +92,7 @@ impl Log {
     /// sorted by first offset, the order in which it encounters them.
     ///
     /// # Errors
-    /// `Io`.
+    /// `Corrupt`, `Io`.
     pub fn aborted_transactions(&self, from: Offset, to: Offset) -> Result<Vec<AbortedTxn>, StorageError> {
         let mut found = self.indexed_transactions(from, to)?;
         // This list is short and usually empty; see `catch_up.rs`.
@@ -107,8 +107,7 @@ impl Log {
         let Some(stored) = &self.stored else { return Ok(Vec::new()) };
         let mut found = Vec::new();
         for segment in stored.segments.get(stored.segment_of(from)..).unwrap_or_default() {
-            let complete = segment.txn_index.find(from, to, &mut found);
-            if complete.map_err(|error| StorageError::io(&segment.path(), error))? {
+            if segment.txn_index.find(from, to, &mut found)? {
                 break;
             }
         }

@@ -1,30 +1,34 @@
 //! Computes a log's [`Summary`] for the checkpoints.
 
-use std::io;
 use std::ops::Range;
 
 use model::Offset;
 
-use super::Log;
 use super::stored::{HashedAborts, Stored};
+use super::{Log, StorageError};
+use crate::gap_limits::GapLimits;
 use crate::summary::{Digest, Summary, hash_aborts};
 
 impl Log {
     pub(crate) fn summary(&self) -> Summary {
-        let offsets = self.log_start_offset..self.recovery_point;
-        let aborts = self.stored.as_ref().and_then(|stored| match self.hash_aborts(stored, &offsets) {
+        let GapLimits { gaps_below, holes_below } = self.gap_limits();
+        let digest = self.digest(self.log_start_offset..self.recovery_point);
+        Summary { topic_id: self.topic_id, gaps_below, holes_below: Some(holes_below), digest }
+    }
+
+    /// Returns the digest of the records at `offsets`, which must be durable.
+    pub(crate) fn digest(&self, offsets: Range<Offset>) -> Option<Digest> {
+        let stored = self.stored.as_ref().filter(|_| !offsets.is_empty())?;
+        let aborts = match self.hash_aborts(stored, &offsets) {
             // No index matches this, so the next start rebuilds them.
-            Err(error) if error.kind() == io::ErrorKind::InvalidData => Some(u64::MAX),
-            hash => hash.ok(),
-        });
-        let digest =
-            aborts.filter(|_| !offsets.is_empty()).map(|aborts| Digest::new(offsets, &self.epochs, aborts));
-        let (gaps_below, holes_below) = (self.gaps_below(), Some(self.holes_below()));
-        Summary { topic_id: self.topic_id, gaps_below, holes_below, digest }
+            Err(StorageError::Corrupt { .. }) => u64::MAX,
+            hash => hash.ok()?,
+        };
+        Some(Digest::new(offsets, &self.epochs, aborts))
     }
 
     /// Reads only the entries that were added since the last call, unless others have changed.
-    fn hash_aborts(&self, stored: &Stored, offsets: &Range<Offset>) -> io::Result<u64> {
+    fn hash_aborts(&self, stored: &Stored, offsets: &Range<Offset>) -> Result<u64, StorageError> {
         let first = stored.segments.get(stored.segment_of(offsets.start));
         let (from, truncations) = (first.map_or(offsets.start, |it| it.base_offset), self.truncations);
         let mut cached = stored.hashed_aborts.lock();

@@ -24,7 +24,7 @@ use crate::epoch_cache::{EpochStart, LeaderEpochCache};
 use crate::extent::Extent;
 use crate::fs::File;
 use crate::producer_replay::replay;
-use crate::producer_snapshots::{load_snapshot, snapshots};
+use crate::producer_snapshots::load_snapshot_up_to;
 use crate::producer_state::ProducerState;
 use crate::txn_index::AbortedTxn;
 
@@ -254,7 +254,7 @@ impl Log {
             return Ok(None);
         }
         let (base_offset, size_bytes, file) = (segment.base_offset, segment.size, segment.file()?);
-        let aborted = segment.txn_index.load().map_err(|error| StorageError::io(&segment.path(), error))?;
+        let aborted = segment.txn_index.load()?;
         let mut epochs = self.epochs.clone();
         epochs.truncate_from_end(end_offset);
         let producer_snapshot = self.producers_at(end_offset)?.encode();
@@ -277,10 +277,7 @@ impl Log {
     /// Returns the producer state as of log end offset `offset`. A snapshot was written there when the
     /// segment was sealed. If it is missing, the state is replayed from an earlier one.
     pub(super) fn producers_at(&self, offset: Offset) -> Result<ProducerState, StorageError> {
-        let failed = |error| StorageError::io(&self.location.dir, error);
-        let names = self.location.fs.read_dir(&self.location.dir).map_err(failed)?;
-        let usable: Vec<Offset> = snapshots(&names).into_iter().filter(|at| *at <= offset).collect();
-        let (from, mut producers) = load_snapshot(&self.location, &usable).map_err(failed)?;
+        let (from, mut producers) = load_snapshot_up_to(&self.location, offset)?;
         if let Some(stored) = &self.stored {
             replay(&stored.segments, from, offset, &mut producers, self.producers.last_written())?;
         }

@@ -6,6 +6,7 @@ use model::{Millis, Offset};
 
 use super::{Log, StorageError};
 use crate::fs::serving::run_blocking;
+use crate::summary::Digest;
 
 impl Log {
     /// Removes the records from `offset` on, including the whole batch that holds it. Returns the new log end
@@ -70,6 +71,16 @@ impl Log {
         }
         self.check();
         Ok(end)
+    }
+
+    /// Returns the log end offset that [`Self::truncate_to`] would produce, and the digest of the durable records that would remain.
+    ///
+    /// # Errors
+    /// `Corrupt` if an index is damaged, so that the truncation would fail halfway; `Io`.
+    pub(crate) fn plan_truncation(&self, offset: Offset) -> Result<(Offset, Option<Digest>), StorageError> {
+        let end = self.end_if_truncated_to(offset)?;
+        self.aborted_transactions(end, Offset(i64::MAX))?;
+        Ok((end, self.digest(self.log_start_offset..end.min(self.recovery_point))))
     }
 
     /// Returns the log end offset that [`Self::truncate_to`] would produce.

@@ -54,7 +54,8 @@ impl ManagedLog {
             self.store_offsets()?;
         }
         let _structure = self.structure();
-        let end = self.lock().map_err(gone)?.end_if_truncated_to(offset)?;
+        let planned = self.lock().map_err(gone)?.plan_truncation(offset);
+        let (end, digest) = planned.inspect_err(|error| self.check_disk(error))?;
         let truncate = || {
             self.limit_high_watermark(end);
             self.log_start_written(self.durable_start(end));
@@ -64,7 +65,7 @@ impl ManagedLog {
             // Only deleted records remain. The new ones start at `end`, which may lie below the checkpointed start.
             self.dir().store_log_start_while(self.dir().fs(), self.partition(), end, truncate)?
         } else {
-            self.dir().lower_offsets_while(self.dir().fs(), self.partition(), end, truncate)?
+            self.dir().lower_offsets_while(self.dir().fs(), self.partition(), (end, digest), truncate)?
         };
         if is_shortened {
             self.note_truncation()?;

@@ -28,9 +28,12 @@ use super::{
     State, dir_name,
 };
 use crate::error::StorageError;
+use crate::location::LogLocation;
 use crate::log::{Log, OpenHint};
 use crate::moved_dir::{remove_log_dir, rename_dir, rename_or_remove};
 use crate::partition_metadata::{PARTITION_METADATA, load_topic_id};
+use crate::recovery::{Opening, Trust};
+use crate::summary::Summary;
 
 /// The copy of a log that is moving to another directory.
 #[derive(Debug)]
@@ -317,8 +320,8 @@ impl LogManager {
         let mut state = entry.state.lock();
         let State::Open(current) = &*state else { return Err(unknown()) };
         let current = Arc::clone(current);
-        let hint = match self.complete(&future, &current) {
-            Ok(hint) => hint,
+        let opening = match self.complete(&future, &current) {
+            Ok(opening) => opening,
             Err(error) => {
                 self.discard_future(partition);
                 return Err(error);
@@ -328,15 +331,9 @@ impl LogManager {
         self.futures.lock().remove(partition);
         let opened = self.exchange(&entry, &future).and_then(|()| {
             let path = future.dir.path().join(dir_name(partition));
-            let opened = Log::open(
-                future.dir.fs_of_log(partition),
-                path,
-                partition.clone(),
-                current.topic_id(),
-                config,
-                hint,
-                now,
-            );
+            let location = LogLocation::new(future.dir.fs_of_log(partition), path);
+            let opened =
+                Log::open_with(location, (partition.clone(), current.topic_id()), config, opening, &[], now);
             opened.map_err(|source| {
                 future.check_disk(&source);
                 LogManagerError::Log { partition: partition.clone(), source }
@@ -370,13 +367,14 @@ impl LogManager {
     }
 
     /// Closes the copy and writes the log's offsets to the checkpoints of the copy's directory.
-    fn complete(&self, future: &FutureLog, current: &ManagedLog) -> Result<OpenHint, LogManagerError> {
+    fn complete(&self, future: &FutureLog, current: &ManagedLog) -> Result<Opening, LogManagerError> {
         let failed = |source| LogManagerError::Log { partition: future.partition.clone(), source };
         let mut state = future.state.lock();
         let FutureState::Open(copy) = &mut *state else { return Err(failed(gone(LogGone))) };
-        let (log_start_offset, log_end_offset) = {
+        let (log_start_offset, local_start, log_end_offset) = {
             let log = current.lock().map_err(|error| failed(gone(error)))?;
-            (log.earliest_offset(), log.log_end_offset())
+            copy.adopt_epochs(&log);
+            (log.earliest_offset(), log.log_start_offset(), log.log_end_offset())
         };
         if copy.log_end_offset() != log_end_offset {
             let reason = format!(
@@ -389,17 +387,22 @@ impl LogManager {
             future.check_disk(&error);
             failed(error)
         })?;
+        let digest = copy.digest(local_start.max(copy.log_start_offset())..log_end_offset);
+        let summary = Some(Summary { digest, ..copy.summary() });
         let offsets = LogOffsets {
             recovery_point: log_end_offset,
             log_start_offset,
             high_watermark: current.high_watermark(),
-            summary: None,
+            summary,
         };
         future.dir.forget_durably(&*self.fs, &future.partition)?;
         future.dir.store_offsets_of(&*self.fs, &future.partition, &offsets)?;
         *state = FutureState::Gone;
         let (recovery_point, log_start_offset) = (Some(log_end_offset), Some(log_start_offset));
-        Ok(OpenHint { recovery_point, log_start_offset, clean_shutdown: true })
+        Ok(Opening {
+            summary,
+            ..Opening::own(OpenHint { recovery_point, log_start_offset, clean_shutdown: true }, Trust::Closed)
+        })
     }
 
     /// Performs the two renames.

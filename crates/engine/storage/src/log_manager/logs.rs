@@ -256,10 +256,12 @@ impl LogManager {
         let from = dir.join(&name);
         if suffix == DELETE_SUFFIX {
             self.save_journaled(entry, state, partition);
-            self.save_offsets(entry, state, partition, &from);
         }
-        if let State::Open(log) = &*state {
-            log.close();
+        // The log is closed first, so that compaction cannot leave gaps that the saved summary does not allow.
+        let closed =
+            if let State::Open(log) = &*state { log.take().map(|closed| (&**log, closed)) } else { None };
+        if suffix == DELETE_SUFFIX {
+            self.save_offsets(entry, closed, partition, &from);
         }
         if suffix == DELETE_SUFFIX && entry.dir.is_offline() && self.is_kept(&from) {
             // An undelete may need the log's checkpoints and journal entries, so the next start repeats the deletion.

@@ -21,6 +21,7 @@ use crate::fs::{File, serving};
 use crate::location::parse_file_name;
 use crate::log::retention::SEGMENTS_PER_STEP;
 use crate::log::{Log, PendingDeletion};
+use crate::summary::Digest;
 use crate::wakeups;
 
 /// Number of reads in a row from one old offset that make it suspect.
@@ -269,13 +270,12 @@ impl ManagedLog {
     /// removing offsets below it. After a power loss, recovery cannot distinguish a gap after the recovery
     /// point from lost records, and would truncate the log there.
     pub(crate) fn store_recovery_point(&self, wanted: Offset) -> Result<(), StorageError> {
-        let Ok((recovery_point, limits)) =
-            self.lock().map(|log| (log.recovery_point(), (log.gaps_below(), log.holes_below())))
+        let Ok((recovery_point, summary)) = self.lock().map(|log| (log.recovery_point(), log.summary()))
         else {
             return Ok(());
         };
         let offsets = (wanted.min(recovery_point), recovery_point);
-        Ok(self.dir.raise_recovery_point(self.dir.fs(), &self.partition, offsets, limits)?)
+        Ok(self.dir.raise_recovery_point(self.dir.fs(), &self.partition, offsets, summary)?)
     }
 
     /// Durably checkpoints the log's current offsets.
@@ -466,7 +466,7 @@ impl ManagedLog {
         Some(self.offsets_of(&*self.lock().ok()?))
     }
 
-    fn offsets_of(&self, log: &Log) -> LogOffsets {
+    pub(super) fn offsets_of(&self, log: &Log) -> LogOffsets {
         let (recovery_point, log_start_offset) = (log.recovery_point(), log.earliest_offset());
         LogOffsets {
             recovery_point,
@@ -476,12 +476,7 @@ impl ManagedLog {
         }
     }
 
-    /// Closes the log, after which `lock` fails.
-    pub(super) fn close(&self) {
-        drop(self.take());
-    }
-
-    /// Like `close`, but returns the log so that the caller can reuse its state.
+    /// Closes the log, after which `lock` fails. Returns it, so that the caller can reuse its state.
     pub(super) fn take(&self) -> Option<Log> {
         let _structure = self.structure();
         self.log.lock().take()
@@ -518,8 +513,8 @@ impl CheckpointedLog for ManagedLog {
         self.log_start_written(offsets.log_start_offset);
     }
 
-    fn log_start_offset(&self) -> Option<Offset> {
-        self.lock().ok().map(|log| log.earliest_offset())
+    fn log_start(&self) -> Option<(Offset, Option<Digest>)> {
+        self.lock().ok().map(|log| (log.earliest_offset(), log.summary().digest))
     }
 
     fn log_start_written(&self, offset: Offset) {

@@ -113,7 +113,8 @@ impl LogManager {
         if !is_copy
             && (hint.recovery_point > Some(end) || commits_synced && dir.high_watermark(partition) > end)
         {
-            dir.lower_offsets_while(&*self.fs, partition, end, || Ok(())).map_err(failed)?;
+            dir.lower_offsets_while(&*self.fs, partition, (end, log.summary().digest), || Ok(()))
+                .map_err(failed)?;
         }
         let log = ManagedLog::new(log, Arc::clone(dir), dir.high_watermark(partition), &self.active_logs);
         // Older versions left batches after gaps to the journal, so it is needed until the checkpoint covers the gaps.

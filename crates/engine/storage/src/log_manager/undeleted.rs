@@ -18,33 +18,26 @@ use std::sync::Arc;
 use log_config::LogConfig;
 use model::{Millis, Offset, TopicPartition, Uuid};
 
+use super::deletion_marker::{MARKER, Marker};
 use super::log_dir::{LogDir, LogOffsets};
 use super::unreadable::Search;
-use super::{DELETE_SUFFIX, Entry, LogManager, LogManagerError, LogPlacement, State, dir_name};
+use super::{DELETE_SUFFIX, Entry, LogManager, LogManagerError, LogPlacement, ManagedLog, State, dir_name};
 use crate::checkpoint::{TextFileError, load_text, unless_malformed};
 use crate::error::StorageError;
 use crate::fault::Fault;
 use crate::fs::serving::run_blocking;
 use crate::fs::{Open, remove_if_exists};
+use crate::log::Log;
 use crate::moved_dir::rename_dir;
 use crate::partition_metadata::{PARTITION_METADATA, encode_topic_id, load_topic_id};
+use crate::recovery::Origin;
 
-/// The marker file of a deleted log, with its checkpointed offsets: `topic partition start recovery-point high-watermark sequence-number`.
-const MARKER: &str = "deleted-log";
 /// File that lists the partitions of a deleted topic that had no files here because they were never written
 /// to. It has its own directory.
 const NEVER_CREATED: &str = "never-begun";
 
 /// The log directory and the path of a deleted log, and its marker.
 type DeletedLog = (Arc<LogDir>, PathBuf, Option<Marker>);
-
-struct Marker {
-    partition: TopicPartition,
-    /// `None` if the log had never been checkpointed. The file then has `-` for each offset.
-    offsets: Option<LogOffsets>,
-    /// The sequence number of the deletion on this broker, which shows the newest of several copies. 0 if an earlier release wrote the file.
-    number: u64,
-}
 
 /// Deleted topics that can still be undeleted.
 #[derive(Debug, Default)]
@@ -184,38 +177,40 @@ impl LogManager {
     }
 
     /// Saves the log's checkpointed offsets in its directory before the checkpoints drop them. The marker is synced, because
-    /// it also tells this directory from older copies that a move or a backup has left behind.
-    pub(super) fn save_offsets(&self, entry: &Entry, state: &State, partition: &TopicPartition, dir: &Path) {
+    /// it also tells this directory from older copies that a move or a backup has left behind. `closed` is the log, if it was open until now.
+    pub(super) fn save_offsets(
+        &self,
+        entry: &Entry,
+        closed: Option<(&ManagedLog, Log)>,
+        partition: &TopicPartition,
+        dir: &Path,
+    ) {
         if self.kept.lock().topics.is_empty() {
             return;
         }
         // The first record creates the directory, so a log that was only read has none.
-        if let State::Open(log) = state
-            && log.lock().is_ok_and(|log| log.log_end_offset() == Offset(0))
+        if let Some((_, log)) = &closed
+            && log.log_end_offset() == Offset(0)
             && !self.fs.exists(dir)
         {
             return self.never_created(log.topic_id(), vec![partition.clone()]);
         }
-        let offsets = match state {
-            State::Open(log) => log.offsets(),
-            _ => entry.dir.recovery_point(partition).map(|recovery_point| LogOffsets {
+        let offsets = match closed {
+            Some((managed, log)) => Some(managed.offsets_of(&log)),
+            None => entry.dir.recovery_point(partition).map(|recovery_point| LogOffsets {
                 recovery_point,
                 log_start_offset: entry.dir.log_start_offset(partition).unwrap_or(Offset(0)),
                 high_watermark: entry.dir.high_watermark(partition),
-                summary: None,
+                summary: entry.dir.summary(partition).filter(|_| entry.dir.origin(partition) == Origin::Own),
             }),
         };
-        let offsets = match offsets {
-            Some(LogOffsets { recovery_point, log_start_offset, high_watermark, .. }) => {
-                format!("{log_start_offset} {recovery_point} {high_watermark}")
-            }
-            // A deletion whose rename failed has written the marker, and dropped the checkpoints.
-            None if self.fs.exists(&dir.join(MARKER)) || !self.fs.exists(dir) => return,
-            None => "- - -".to_owned(),
-        };
+        // A deletion whose rename failed has written the marker, and dropped the checkpoints.
+        if offsets.is_none() && (self.fs.exists(&dir.join(MARKER)) || !self.fs.exists(dir)) {
+            return;
+        }
         let path = dir.join(MARKER);
         let written = self.next_marker_number(partition).and_then(|number| {
-            let marker = format!("{} {} {offsets} {number}\n", partition.topic, partition.partition);
+            let marker = Marker { partition: partition.clone(), offsets, number }.format();
             // A power loss after an earlier undelete may have left its marker.
             remove_if_exists(&*self.fs, &path)?;
             let file = self.fs.open(&path, Open::CreateNew)?;
@@ -251,7 +246,7 @@ impl LogManager {
     }
 
     fn marker_in(&self, dir: &Path) -> Result<Option<Marker>, TextFileError> {
-        Ok(unless_malformed(load_text(&*self.fs, &dir.join(MARKER)))?.and_then(|text| parse(&text)))
+        Ok(unless_malformed(load_text(&*self.fs, &dir.join(MARKER)))?.and_then(|text| Marker::parse(&text)))
     }
 
     /// Schedules the undelete of a topic; `partitions` must be all its partitions on this broker. The next
@@ -459,23 +454,4 @@ fn name_in_use() -> LogManagerError {
     LogManagerError::Unreadable {
         reason: "the topic was deleted again, or another one has its name".to_owned(),
     }
-}
-
-fn parse(marker: &str) -> Option<Marker> {
-    let mut words = marker.split_whitespace();
-    let partition = TopicPartition { topic: words.next()?.into(), partition: words.next()?.parse().ok()? };
-    let offsets = match [words.next()?, words.next()?, words.next()?] {
-        ["-", "-", "-"] => None,
-        numbers => {
-            let [start, flushed, committed] = numbers.map(|number| number.parse().ok().map(Offset));
-            Some(LogOffsets {
-                log_start_offset: start?,
-                recovery_point: flushed?,
-                high_watermark: committed?,
-                summary: None,
-            })
-        }
-    };
-    let number = words.next().map_or(Some(0), |number| number.parse().ok())?;
-    Some(Marker { partition, offsets, number })
 }

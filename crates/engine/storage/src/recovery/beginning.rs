@@ -8,6 +8,7 @@ use super::files::Files;
 use super::quarantine::quarantine;
 use crate::error::StorageError;
 use crate::fs::Open;
+use crate::gap_limits::GapLimits;
 use crate::location::{LOG_SUFFIX, LogLocation};
 use crate::producer_snapshots::remove_snapshots;
 use crate::recovery::OpenHint;
@@ -51,11 +52,13 @@ pub(super) fn restore_lost(
             orphan.remove()?;
         }
     }
-    let lacks_start =
-        |first: &Segment| is_durable(first) && summary.is_some_and(|it| it.holes_below() < first.base_offset);
-    if segments.first().is_some_and(lacks_start) {
-        // A tiered log starts before its first segment.
-        let local_start = summary.and_then(|it| it.digest).map_or(start, |it| it.start.max(start));
+    // A tiered log starts before its first segment.
+    let local_start = summary.and_then(|it| it.digest).map_or(start, |it| it.start.max(start));
+    let limits = summary.map_or(GapLimits::UNLIMITED, Summary::gap_limits).at_least(local_start);
+    if segments
+        .first()
+        .is_some_and(|first| is_durable(first) && !limits.allows_hole_before(first.base_offset))
+    {
         restore(segments, 0, Segment::existing(location, local_start, 0, now))?;
     }
     Ok(())

@@ -86,7 +86,7 @@ impl Files {
         for base_offset in &self.logs {
             let path = location.path(*base_offset, LOG_SUFFIX);
             let len = location.fs.file_len(&path).map_err(|error| StorageError::io(&path, error))?;
-            let mut segment = Segment::existing(location, *base_offset, len, now);
+            let segment = Segment::existing(location, *base_offset, len, now);
             if !self.with_aborts.contains(base_offset) {
                 segment.txn_index.mark_absent();
             }

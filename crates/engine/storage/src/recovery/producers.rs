@@ -1,14 +1,16 @@
 //! Rebuilds the producer and transaction state when a log is opened.
 
+use std::sync::Arc;
+
 use model::{Millis, Offset};
 
 use super::files::Files;
 use super::{Recovery, Trust};
 use crate::error::StorageError;
-use crate::fs::Open;
+use crate::fs::{File, Open};
 use crate::location::{LogLocation, SNAPSHOT_SUFFIX};
 use crate::producer_replay::{remember_batches, replay};
-use crate::producer_snapshots::{load_snapshot, remove_snapshots, write_snapshot};
+use crate::producer_snapshots::{load_snapshot, load_snapshot_up_to, remove_snapshots, write_snapshot};
 use crate::producer_state::ProducerState;
 use crate::segment::Segment;
 use crate::txn_index::AbortedTxn;
@@ -28,11 +30,12 @@ impl Recovery {
     ) -> Result<(Offset, ProducerState), StorageError> {
         let failed = |error| StorageError::io(&location.dir, error);
         let end = self.report.log_end_offset;
-        let trusted = self.trusted_below.min(self.rewritten_from).min(end);
+        let trusted = self.trusted_below.min(end);
         let (usable, stale): (Vec<Offset>, Vec<Offset>) =
             files.snapshots.iter().partition(|offset| **offset <= trusted);
         remove_snapshots(location, &stale).map_err(failed)?;
         let (mut from, mut producers) = load_snapshot(location, &usable).map_err(failed)?;
+        self.rebuild_indexes_before(from, segments, &usable)?;
         producers.remove_expired(self.now, self.producer_id_expiration_ms);
         let since = Millis(self.now.0.saturating_sub(RESENT_WITHIN_MS));
         remember_batches(segments, from, &mut producers, since)?;
@@ -68,7 +71,61 @@ impl Recovery {
             }
         }
         self.index_aborted(location, segments, &replay(segments, from, end, &mut producers, self.now)?)?;
+        if self.trust == Trust::Written && self.recovery_point < end {
+            self.verify_recent_aborts(location, segments, &producers)?;
+        }
         Ok((snapshot_offset, producers))
+    }
+
+    /// Compares the index entries after the recovery point with the batches, and rewrites them if they differ. No digest covers them, and
+    /// the process may have died between writing a marker and its entry. `producers` is the state at the end of the log.
+    fn verify_recent_aborts(
+        &mut self,
+        location: &LogLocation,
+        segments: &[Segment],
+        producers: &ProducerState,
+    ) -> Result<(), StorageError> {
+        let start = self.recovery_point;
+        let recent = &segments[segments.partition_point(|it| it.base_offset <= start).saturating_sub(1)..];
+        let mut indexed = Vec::new();
+        for segment in recent {
+            segment.txn_index.find(start, Offset(i64::MAX), &mut indexed)?;
+        }
+        // A log without transactions is spared the replay.
+        if indexed.is_empty() && producers.entries().all(|it| it.coordinator_epoch < 0) {
+            return Ok(());
+        }
+        let (from, mut producers) = load_snapshot_up_to(location, start)?;
+        let mut aborted = replay(segments, from, self.report.log_end_offset, &mut producers, self.now)?;
+        aborted.retain(|it| it.last_offset >= start);
+        if aborted != indexed {
+            recent.iter().try_for_each(|segment| segment.txn_index.truncate_to(start))?;
+            self.index_aborted(location, segments, &aborted)?;
+        }
+        Ok(())
+    }
+
+    /// Refills the transaction indexes that the scan has reset before the snapshot at `end`. Each replay stops at the next snapshot, which
+    /// knows of the markers that compaction has removed.
+    fn rebuild_indexes_before(
+        &mut self,
+        end: Offset,
+        segments: &[Segment],
+        snapshots: &[Offset],
+    ) -> Result<(), StorageError> {
+        let location = Arc::clone(&self.location);
+        for (index, to) in snapshots.iter().enumerate().filter(|(_, to)| **to <= end) {
+            if *to > self.rewritten_from {
+                let (from, mut producers) = load_snapshot(&location, &snapshots[..index])
+                    .map_err(|error| StorageError::io(&location.dir, error))?;
+                self.index_aborted(
+                    &location,
+                    segments,
+                    &replay(segments, from, *to, &mut producers, self.now)?,
+                )?;
+            }
+        }
+        Ok(())
     }
 
     /// Adds the missing entries of `aborted` to the transaction indexes. Call this before writing a later
@@ -82,15 +139,17 @@ impl Recovery {
         let failed = |error| StorageError::io(&location.dir, error);
         // The process may have died between writing a marker and its index entry.
         let from_here = if self.trust == Trust::Written { Offset(0) } else { self.rewritten_from };
-        let mut pushed = Vec::new();
+        let mut pushed: Vec<Arc<dyn File>> = Vec::new();
         for entry in aborted.iter().filter(|entry| entry.last_offset >= from_here) {
             let holder = segments.iter().rev().find(|segment| segment.base_offset <= entry.last_offset);
             let Some(segment) = holder else { continue };
             // Compare by marker offset: a replay may know the first offset less exactly than the existing
             // entry.
-            let known = segment.txn_index.load().map_err(failed)?.last().map(|last| last.last_offset);
-            if known < Some(entry.last_offset) {
-                pushed.push(segment.txn_index.push(*entry).map_err(failed)?);
+            if segment.txn_index.last_offset()? < Some(entry.last_offset) {
+                let file = segment.txn_index.push(*entry)?;
+                if pushed.last().is_none_or(|last| !Arc::ptr_eq(last, &file)) {
+                    pushed.push(file);
+                }
             }
         }
         if self.rewritten_from < self.recovery_point && !pushed.is_empty() {

@@ -49,7 +49,7 @@ impl Recovery {
             let is_sealed = self.trust != Trust::Written || next.is_some_and(|next| next.size > 0);
             let has_indexes = files.has_indexes(segment) && !self.origin.is_copy() && !self.rebuilds;
             let is_emptied = match next_base.filter(|next| *next <= self.recovery_point) {
-                Some(next) => segment.is_emptied(next, self.holes_below)?,
+                Some(next) => segment.is_emptied(next, self.limits)?,
                 None => false,
             };
             if is_emptied && self.rebuilds {
@@ -67,7 +67,7 @@ impl Recovery {
                     end = self.walk(segment, (end, next_base), has_indexes, epochs.as_deref_mut())?;
                     let is_trusted = next_base.is_some_and(|next| next < self.trusted_below);
                     // The transactions of the missing batches are unknown, so the later indexes would be wrong.
-                    if self.rebuilds && is_trusted && next_base > Some(end.max(self.holes_below)) {
+                    if self.rebuilds && is_trusted && next_base > Some(end.max(self.limits.holes_below)) {
                         return Err(segment.missing_batches(end));
                     }
                     if is_trusted {
@@ -135,7 +135,7 @@ impl Recovery {
             // When starting from an index entry, the first batch determines the offset.
             expected: (position == 0).then_some(end),
             gaps: self.has_gaps_at(segment.base_offset),
-            gaps_below: self.gaps_below,
+            gaps_below: self.limits.gaps_below,
             epoch: LeaderEpoch::NONE,
             window: Window::new(file_len),
             stopped_at: None,

@@ -36,7 +36,10 @@ enum Harm {
 }
 
 pub(super) async fn inflict(world: &World, node: &Node) {
-    let damaged = if one_in(4) { damage_batch(world, node) } else { damage_any_file(world, node).await };
+    let mut damaged = if one_in(3) { damage_transaction_index(world, node) } else { None };
+    if damaged.is_none() {
+        damaged = if one_in(4) { damage_batch(world, node) } else { damage_any_file(world, node).await };
+    }
     if damaged.is_some() && world.plan.focus == Focus::Damage {
         drop(timeout(LEAD_WAIT_MAX, make_leader(world, node)).await);
     }
@@ -102,6 +105,17 @@ fn damage_batch(world: &World, node: &Node) -> Option<()> {
     let at = start + if hits_length { LENGTH_AT } else { rand::random_range(BATCH_HEADER_LEN..len) };
     info!(at, "a bit flips in {}", path.display());
     disk.fs.flip_bits(&path, at, 1 << rand::random_range(0..7)).ok()
+}
+
+/// Flips a bit of a transaction index while the node runs.
+fn damage_transaction_index(world: &World, node: &Node) -> Option<()> {
+    let disk = node.disk.borrow();
+    let len = |path: &Path| disk.fs.file_len(path).unwrap_or(0);
+    let path = shuffled(disk.paths()).into_iter().find(|it| kind_of(it) == ".txnindex" && len(it) > 0)?;
+    claim(world, node, log_of(&path))?;
+    let at = rand::random_range(0..len(&path));
+    info!(at, "a bit flips in {}", path.display());
+    disk.fs.flip_bits(&path, at as usize, 1 << rand::random_range(0..8)).ok()
 }
 
 /// Returns the position and the length of a segment's batch that ends by the offset `end`.

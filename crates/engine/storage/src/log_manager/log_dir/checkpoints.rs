@@ -11,7 +11,7 @@ use super::state_files::{self, LogState, LogStates};
 use crate::checkpoint::TextFileError;
 use crate::error::StorageError;
 use crate::fs::Fs;
-use crate::summary::Summary;
+use crate::summary::{Digest, Summary};
 
 /// The offsets of a log that are checkpointed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -42,9 +42,9 @@ pub(in crate::log_manager) trait CheckpointedLog {
     fn changed_offsets(&self, version: u64) -> Option<LogOffsets>;
     /// Reports that the result of `changed_offsets` is durable.
     fn offsets_written(&self, version: u64, offsets: LogOffsets);
-    /// Returns the log start offset, unless the log is closed.
-    fn log_start_offset(&self) -> Option<Offset>;
-    /// Reports that the result of `log_start_offset` is durable.
+    /// Returns the log start offset and the digest of the records from there on, unless the log is closed.
+    fn log_start(&self) -> Option<(Offset, Option<Digest>)>;
+    /// Reports that the result of `log_start` is durable.
     fn log_start_written(&self, offset: Offset);
 }
 
@@ -83,13 +83,13 @@ impl Checkpoints {
     }
 }
 
-/// Lowers the offsets that lie beyond `end`, where the log is about to end.
-fn lower(state: &mut LogState, end: Offset) {
+/// Lowers the offsets that lie beyond `end`, where the log is about to end. `digest` covers the records that remain.
+fn lower(state: &mut LogState, end: Offset, digest: Option<Digest>) {
     for offset in [&mut state.high_watermark, &mut state.cleaned_up_to, &mut state.recovery_point] {
         *offset = offset.map(|offset| offset.min(end));
     }
-    if let Some(summary) = &mut state.summary {
-        summary.digest.take_if(|digest| digest.end > end);
+    if let Some(summary) = state.summary.as_mut().filter(|it| it.digest.is_some_and(|it| it.end > end)) {
+        summary.digest = digest;
     }
 }
 
@@ -206,16 +206,16 @@ impl LogDir {
 
     /// Runs `truncate`, which removes the records from `end` on, after lowering the checkpoints so that the records written in
     /// their place do not count as durable, committed or compacted. Checkpoint writes are blocked until it finishes,
-    /// since they would count the records that the log still has.
+    /// since they would count the records that the log still has. `digest` covers the durable records before `end`.
     pub(in crate::log_manager) fn lower_offsets_while<T>(
         &self,
         fs: &dyn Fs,
         partition: &TopicPartition,
-        end: Offset,
+        (end, digest): (Offset, Option<Digest>),
         truncate: impl FnOnce() -> Result<T, StorageError>,
     ) -> Result<T, StorageError> {
         let _writing = self.writing.lock();
-        self.update_logs(fs, [(partition, |state: &mut LogState| lower(state, end))])?;
+        self.update_logs(fs, [(partition, |state: &mut LogState| lower(state, end, digest))])?;
         truncate()
     }
 
@@ -229,7 +229,7 @@ impl LogDir {
     ) -> Result<T, StorageError> {
         let _writing = self.writing.lock();
         let edit = |state: &mut LogState| {
-            lower(state, start);
+            lower(state, start, None);
             // Recovery needs both offsets to recognize a restart that a power loss interrupted.
             state.recovery_point.get_or_insert(Offset(0));
             state.log_start_offset = Some(start);
@@ -245,29 +245,35 @@ impl LogDir {
         logs: &[Arc<L>],
     ) -> Result<(), TextFileError> {
         let _writing = self.writing.lock();
-        let starts: Vec<_> = logs.iter().filter_map(|log| Some((log, log.log_start_offset()?))).collect();
-        let edit = |start: Offset| move |state: &mut LogState| state.log_start_offset = Some(start);
+        let starts: Vec<_> = logs.iter().filter_map(|log| Some((log, log.log_start()?))).collect();
+        let edit = |(start, digest)| {
+            move |state: &mut LogState| {
+                state.log_start_offset = Some(start);
+                state.summary = state.summary.map(|it| Summary { digest, ..it });
+            }
+        };
         self.update_logs(fs, starts.iter().map(|(log, start)| (log.partition(), edit(*start))))?;
-        starts.iter().for_each(|(log, start)| log.log_start_written(*start));
+        starts.iter().for_each(|(log, (start, _))| log.log_start_written(*start));
         Ok(())
     }
 
     /// Prepares a change of the segments below `wanted`. Ensures that the checkpointed recovery point is at least that, by storing the
-    /// log's actual `recovery_point` if necessary.
+    /// log's actual `recovery_point` if necessary. The limits of the `new` summary are stored only where they are higher.
     pub(in crate::log_manager) fn raise_recovery_point(
         &self,
         fs: &dyn Fs,
         partition: &TopicPartition,
         (wanted, recovery_point): (Offset, Offset),
-        (gaps_below, holes_below): (Offset, Offset),
+        new: Summary,
     ) -> Result<(), TextFileError> {
         let _writing = self.writing.lock();
         let edit = |state: &mut LogState| {
             state.recovery_point =
                 state.recovery_point.filter(|point| *point >= wanted).or(Some(recovery_point));
             if let Some(summary) = &mut state.summary {
-                (summary.gaps_below, summary.digest) = (summary.gaps_below.max(gaps_below), None);
-                summary.holes_below = summary.holes_below.max(Some(holes_below));
+                summary.gaps_below = summary.gaps_below.max(new.gaps_below);
+                summary.holes_below = summary.holes_below.max(new.holes_below);
+                summary.digest = new.digest;
             }
         };
         self.update_logs(fs, [(partition, edit)])

@@ -9,7 +9,7 @@
 //! program has changed the logs, so `.log-state` is then ignored.
 
 use std::collections::BTreeMap;
-use std::fmt::{self, Write as _};
+use std::fmt::Write as _;
 use std::io;
 use std::path::Path;
 
@@ -17,11 +17,11 @@ use model::{Offset, TopicPartition};
 
 use crate::checkpoint::{
     CLEANER_OFFSET_CHECKPOINT, LOG_START_OFFSET_CHECKPOINT, Offsets, RECOVERY_POINT_CHECKPOINT,
-    REPLICATION_OFFSET_CHECKPOINT, TextFileError, load_checked, load_checkpoint, store_offsets, store_text,
-    with_checksum,
+    REPLICATION_OFFSET_CHECKPOINT, TextFileError, Word, load_checked, load_checkpoint, store_offsets,
+    store_text, with_checksum,
 };
 use crate::fs::Fs;
-use crate::summary::{Digest, Summary};
+use crate::summary::Summary;
 
 pub(super) const LOG_STATE: &str = ".log-state";
 
@@ -138,18 +138,6 @@ fn offsets_of(states: &LogStates, field: Field) -> Offsets {
         .collect()
 }
 
-/// A value, or `-` if it is unknown.
-struct Word<T>(Option<T>);
-
-impl<T: fmt::Display> fmt::Display for Word<T> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match &self.0 {
-            Some(value) => value.fmt(f),
-            None => f.write_char('-'),
-        }
-    }
-}
-
 fn format(states: &LogStates) -> String {
     let mut text = String::new();
     for (TopicPartition { topic, partition }, state) in states {
@@ -157,11 +145,8 @@ fn format(states: &LogStates) -> String {
             [state.log_start_offset, state.recovery_point, state.cleaned_up_to].map(Word);
         // Writing to a String cannot fail.
         let _ = write!(text, "{topic} {partition} {start} {flushed} {cleaned}");
-        if let Some(Summary { topic_id, gaps_below, holes_below, digest }) = state.summary {
-            let [from, to, holes_below] =
-                [digest.map(|it| it.start), digest.map(|it| it.end), holes_below].map(Word);
-            let hash = Word(digest.map(|it| it.hash));
-            let _ = write!(text, " {topic_id} {gaps_below} {from} {to} {hash} {holes_below}");
+        if let Some(summary) = state.summary {
+            let _ = write!(text, " {summary}");
         }
         text.push('\n');
     }
@@ -172,22 +157,12 @@ fn parse(text: &str) -> Option<LogStates> {
     let parse_line = |line: &str| {
         let words: Vec<&str> = line.split(' ').collect();
         let offset = |index: usize| words.get(index)?.parse().ok().map(Offset);
-        let digest =
-            || Some(Digest { start: offset(7)?, end: offset(8)?, hash: words.get(9)?.parse().ok()? });
-        let summary = || {
-            Some(Summary {
-                topic_id: words.get(5)?.parse().ok()?,
-                gaps_below: offset(6)?,
-                holes_below: offset(10),
-                digest: digest(),
-            })
-        };
         let state = LogState {
             log_start_offset: offset(2),
             recovery_point: offset(3),
             cleaned_up_to: offset(4),
             high_watermark: None,
-            summary: summary(),
+            summary: words.get(5..).and_then(Summary::parse),
         };
         Some((TopicPartition::new(*words.first()?, words.get(1)?.parse().ok()?), state))
     };

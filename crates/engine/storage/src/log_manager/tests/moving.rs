@@ -203,3 +203,48 @@ fn future_directory_names() {
         assert_eq!(parse_future_name(&name), None, "{name}");
     }
 }
+
+#[test]
+fn a_segment_that_is_lost_right_after_a_move_is_no_gap() {
+    let fs = SimFs::new();
+    let (logs, log) = written(&fs);
+    let config = LogConfig { segment_bytes: 100, ..LogConfig::default() };
+    assert!(logs.begin_move(&orders(), &logs.dirs()[1]).unwrap());
+    let future = logs.open_future(&orders(), id(7), &config, NOW).unwrap();
+    future.lock().unwrap().truncate_fully_and_start_at(Offset(2), NOW).unwrap();
+    for offset in 2..RECORDS {
+        let read = log.lock().unwrap().read(Offset(offset), Offset(RECORDS), 1, true).unwrap();
+        let mut batch = Vec::new();
+        read.slice.unwrap().read_to(&mut batch).unwrap();
+        future.lock().unwrap().append_as_follower(batch.into(), NOW).unwrap();
+    }
+    logs.replace_by_future(&orders(), config, NOW).unwrap();
+    fs.sync_all();
+
+    let (fs, dir) = (fs.only_synced(), Path::new("/b/orders-0"));
+    let lost: Vec<_> =
+        fs.read_dir(dir).unwrap().into_iter().filter(|it| it.starts_with("00000000000000000003")).collect();
+    assert!(!lost.is_empty());
+    lost.iter().for_each(|name| fs.remove_file(&dir.join(name)).unwrap());
+    let log = create(&open(&fs, &["/a", "/b"]), &orders(), 7);
+    let read = log.lock().unwrap().read(Offset(3), Offset(RECORDS), 1 << 20, true);
+    assert!(read.is_err(), "offset 3 is not skipped");
+}
+
+#[test]
+fn a_crash_right_after_the_move_of_a_compacted_log_is_no_damage() {
+    let fs = SimFs::new();
+    let (logs, log) = written(&fs);
+    // Compaction has removed the first batch of epoch 4, so only the original knows where it began.
+    let last = BatchOf { base_offset: RECORDS + 1, epoch: 4, ..BatchOf::default() }.bytes();
+    log.lock().unwrap().assign_epoch_start(LeaderEpoch(4));
+    log.lock().unwrap().append_as_follower(last, NOW).unwrap();
+    assert!(logs.begin_move(&orders(), &logs.dirs()[1]).unwrap());
+    let future = logs.open_future(&orders(), id(7), &LogConfig::default(), NOW).unwrap();
+    copy(&log, &future);
+    logs.replace_by_future(&orders(), LogConfig::default(), NOW).unwrap();
+
+    let log = create(&open(&fs.only_synced(), &["/a", "/b"]), &orders(), 7);
+    assert_eq!(log.lock().unwrap().epoch_for_offset(Offset(RECORDS)), Some(LeaderEpoch(4)));
+    assert_eq!(log.dir().found_damage().count, 0);
+}

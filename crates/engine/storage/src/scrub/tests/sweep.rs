@@ -1,6 +1,8 @@
 //! Harms each file of a log directory in each way. The replica must then serve exactly what it had, by itself or with an intact replica's help,
 //! or refuse to serve. It may never be wrong.
 
+mod changes;
+
 use std::ops::RangeInclusive;
 use std::path::Path;
 
@@ -12,6 +14,7 @@ use crate::AbortedTxn;
 use crate::fs::read_exact_at;
 use crate::log_manager::{LogManagerError, Redundancy};
 
+const TOPIC_ID: Uuid = Uuid::from_u128(7 << 100);
 const START: Offset = Offset(3);
 const OFFSETS: RangeInclusive<i64> = 0..=59;
 
@@ -79,7 +82,7 @@ impl Case {
     }
 
     fn open(&self, logs: &LogManager, now: Millis) -> Result<Arc<ManagedLog>, LogManagerError> {
-        logs.get_or_create(&TopicPartition::new("t", 0), Uuid::from_u128(7 << 100), self.config.clone(), now)
+        logs.get_or_create(&TopicPartition::new("t", 0), TOPIC_ID, self.config.clone(), now)
     }
 
     fn write(&self, log: &Arc<ManagedLog>, batch: &Bytes) {
@@ -115,10 +118,13 @@ impl Case {
 
     /// Returns the view after any repair, and whether damage was reported. `None` stands for a directory that has left the ISRs.
     fn recover(&self, fs: &SimFs) -> Option<(View, bool)> {
-        let logs = Arc::new(Some(manager(fs)).filter(|logs| !logs.is_restored())?);
-        let log = self.open(&logs, NOW).unwrap_or_else(|_| {
+        self.reopen(&Arc::new(Some(manager(fs)).filter(|logs| !logs.is_restored())?))
+    }
+
+    fn reopen(&self, logs: &Arc<LogManager>) -> Option<(View, bool)> {
+        let log = self.open(logs, NOW).unwrap_or_else(|_| {
             logs.set_redundancy(&TopicPartition::new("t", 0), Redundancy::OutOfSync);
-            let log = self.open(&logs, Millis(NOW.0 + 60_000)).unwrap();
+            let log = self.open(logs, Millis(NOW.0 + 60_000)).unwrap();
             let end = log.lock().unwrap().log_end_offset();
             self.batches
                 .iter()
@@ -126,25 +132,30 @@ impl Case {
                 .for_each(|batch| self.write(&log, batch));
             log
         });
+        self.serve(logs, &log)
+    }
+
+    /// Like [`Self::recover`], for a log that is open.
+    fn serve(&self, logs: &Arc<LogManager>, log: &Arc<ManagedLog>) -> Option<(View, bool)> {
         // It leads.
         log.lock().unwrap().assign_epoch_start(LeaderEpoch(16));
-        let scrubber = Scrubber::load(Arc::clone(&logs), Arc::clone(log.dir()));
+        let scrubber = Scrubber::load(Arc::clone(logs), Arc::clone(log.dir()));
         let copy = |offset: Offset| self.batches.iter().find(|it| header(it).base_offset >= offset).cloned();
         for _ in 0..5 {
-            match view(&log) {
+            match view(log) {
                 Ok(view) => return Some((view, log.dir().found_damage().count > 0)),
                 Err(error) => log.check_disk(&error),
             }
             scrubber.examine_suspects(&|_| Some((log.topic_id(), self.config.clone())), &Fixed);
             for damage in scrubber.damaged_logs().into_iter().flat_map(|(_, damage)| damage) {
-                match repair(&log, damage.segment, &mut |_| Ok(Some(Box::new(copy))), &Fixed) {
+                match repair(log, damage.segment, &mut |_| Ok(Some(Box::new(copy))), &Fixed) {
                     // The broker copies the whole log again.
                     Err(RepairError::CompactedDifferently) => return None,
                     repaired => repaired.unwrap(),
                 }
             }
         }
-        panic!("the log stays unreadable: {:?}", view(&log).err());
+        panic!("the log stays unreadable: {:?}", view(log).err());
     }
 }
 
@@ -309,26 +320,5 @@ fn giving_up_a_marker_keeps_the_outcome_of_its_transaction() {
             (found, header(&batch).producer_id, header(&batch).base_offset),
             (Some(marker), ProducerId(7), Offset(offset))
         );
-    }
-}
-
-#[test]
-fn a_transaction_index_that_is_damaged_in_an_open_log_is_not_made_permanent() {
-    let case = Case::new(true);
-    let [_, disk] = case.disks();
-    let (intact, _) = case.recover(&disk.only_synced()).unwrap();
-    let indexes = files(&disk).into_iter().filter(|path| path.extension().is_some_and(|it| it == "txnindex"));
-    let harms = [Harm::FlippedBit(25), Harm::Cut];
-    for (path, how) in indexes.flat_map(|path| harms.map(|how| (path.clone(), how))) {
-        let (fs, end) = (disk.only_synced(), Offset(OFFSETS.end() + 1));
-        let logs = manager(&fs);
-        let log = case.open(&logs, NOW).unwrap();
-        harm(&fs, &path, how);
-        assert!(log.lock().unwrap().cleaning_plan(end).is_err(), "{}: {how:?}", path.display());
-        assert!(log.lock().unwrap().aborted_transactions(START, end).is_err());
-        // This computes a new digest.
-        logs.close(5);
-        fs.sync_all();
-        assert!(case.recover(&fs.only_synced()).is_some_and(|(found, _)| found == intact));
     }
 }
