@@ -313,6 +313,9 @@ impl ReplicaManager {
         let me = self.host.node_id;
         for (partition, image) in existing.iter().zip(&image.partitions) {
             let is_lost = image.directory(me) == Some(Uuid::LOST_DIR);
+            if is_lost {
+                self.host.log_manager.report_if_intact(partition.id(), topic.id);
+            }
             if is_lost && image.leader.is_some() && !image.isr.contains(&me) {
                 self.host.log_manager.allow_empty_restart(partition.id());
             }

@@ -171,7 +171,7 @@ fn check_brokers(image: &MetadataImage, change: &IsrChange) -> Result<(), ApiErr
     }
 }
 
-/// Refuses a new member that a full or replaced disk excludes from the ISR.
+/// Refuses a new member that a lost log, or a full or replaced disk, excludes from the ISR.
 fn check_directories(
     image: &MetadataImage,
     rules: &dyn ConfigRules,

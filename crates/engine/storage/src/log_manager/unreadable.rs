@@ -17,7 +17,7 @@ use parking_lot::Mutex;
 
 use super::managed_log::ManagedLog;
 use super::recover::Known;
-use super::{LogManager, LogManagerError, LogPlacement, RESTORED, dir_name};
+use super::{LogManager, LogManagerError, LogPlacement, RESTORED, State, dir_name};
 use crate::checkpoint::TextFileError;
 use crate::error::StorageError;
 use crate::fault::Fault;
@@ -204,6 +204,20 @@ impl LogManager {
             topic_id: log.topic_id(),
             dir,
         });
+    }
+
+    /// Reports the directory of a log that the metadata shows as lost, if it is open and intact. The report of the loss may have
+    /// overtaken the one that followed it.
+    pub fn report_if_intact(&self, partition: &TopicPartition, topic_id: Uuid) {
+        let Some(entry) = self.logs.lock().get(partition).cloned() else { return };
+        // A log that is being opened reports by itself.
+        let Some(state) = entry.state.try_lock() else { return };
+        let State::Open(log) = &*state else { return };
+        let is_readable = !self.unreadable.0.lock().contains_key(partition) && !log.dir().is_offline();
+        let mut placed = self.placed.lock();
+        if is_readable && log.topic_id() == topic_id && !log.is_condemned() {
+            placed.push(LogPlacement { partition: partition.clone(), topic_id, dir: log.dir().id() });
+        }
     }
 
     /// Returns whether any log could not be opened.

@@ -147,6 +147,15 @@ fn a_replica_that_restarts_in_another_directory_is_no_longer_eligible() {
 }
 
 #[test]
+fn a_replica_with_a_lost_log_joins_the_isr_once_its_directory_is_reported_again() {
+    let mut world = World::with_elr("min2", &[1, 2, 3]);
+    world.reports_directory(3, Uuid::LOST_DIR);
+    assert_eq!(world.propose(0, &[1, 2, 3]), Err(ErrorCode::IneligibleReplica));
+    world.reports_directory(3, Uuid([3; 16]));
+    world.propose(0, &[1, 2, 3]).unwrap();
+}
+
+#[test]
 fn a_full_leader_hands_over_and_returns_when_it_has_space() {
     let mut world = World::with_elr("min2", &[1, 2, 3]);
     world.reports_full(1, true);

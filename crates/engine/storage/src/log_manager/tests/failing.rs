@@ -216,3 +216,18 @@ fn logs_are_synced_directly_once_the_journals_own_device_has_failed() {
     assert!(!logs.dirs()[0].is_offline());
     assert_eq!(log.lock().unwrap().recovery_point().0, 5);
 }
+
+#[test]
+fn only_an_intact_log_contradicts_the_report_of_its_loss() {
+    let (logs, tp) = (open(&SimFs::new(), &["/a"]), partition("orders", 0));
+    let log = create(&logs, &tp, 7);
+    let reported = |topic_id| {
+        drop(logs.take_placements());
+        logs.report_if_intact(&tp, id(topic_id));
+        logs.take_placements().iter().map(|it| it.dir).collect::<Vec<_>>()
+    };
+    assert_eq!(reported(7), [log.dir().id()]);
+    assert_eq!(reported(8), []);
+    logs.condemn(&log, true);
+    assert_eq!(reported(7), []);
+}
