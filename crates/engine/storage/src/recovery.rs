@@ -210,8 +210,9 @@ fn recover_verified(
     };
     let mut loaded =
         recover(location, config, (Opening { trust: Trust::Flushed, ..opening }, true), has_journal, now)?;
-    (loaded.report.is_rebuilt, loaded.report.had_damaged_index) =
-        (true, is_certain || !loaded.contradicts(digest));
+    // Compaction drops index entries before the digest follows, and a rebuild can bring them back.
+    let confirms_digest = !config.cleanup_policy.compact && !loaded.contradicts(digest);
+    (loaded.report.is_rebuilt, loaded.report.had_damaged_index) = (true, is_certain || confirms_digest);
     Ok(loaded)
 }
 

@@ -319,8 +319,10 @@ impl ManagedLog {
     pub(crate) fn note_cleaned(&self, offset: Offset) -> Result<(), StorageError> {
         let _structure = self.structure();
         // The log may have been truncated since it was compacted.
-        let Ok(end) = self.lock().map(|log| log.log_end_offset()) else { return Ok(()) };
-        Ok(self.dir.store_cleaned_up_to(self.dir.fs(), &self.partition, offset.min(end))?)
+        let Ok((end, digest)) = self.lock().map(|log| (log.log_end_offset(), log.summary().digest)) else {
+            return Ok(());
+        };
+        Ok(self.dir.store_cleaned_up_to(self.dir.fs(), &self.partition, offset.min(end), digest)?)
     }
 
     /// Returns the high watermark. After startup it is the checkpointed one, clamped to the log's range.

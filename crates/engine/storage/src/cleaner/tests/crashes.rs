@@ -79,6 +79,7 @@ fn crash_at_any_point_leaves_a_valid_log() {
             world.restart_from(image);
             world.check();
             assert_eq!(producers(&world), known, "image {index}");
+            assert_eq!(world.log.dir().found_damage().count, 0, "image {index}");
             let names = world.names();
             let is_left = |name: &&String| name.ends_with(".cleaned") || name.ends_with(".swap");
             assert!(!names.iter().any(|name| is_left(&name)), "image {index}: {names:?}");

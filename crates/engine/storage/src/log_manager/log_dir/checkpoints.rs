@@ -293,15 +293,20 @@ impl LogDir {
         self.state(partition).cleaned_up_to
     }
 
-    /// Durably records how far a log is compacted.
+    /// Durably records how far a log is compacted, and the digest of the result.
     pub(in crate::log_manager) fn store_cleaned_up_to(
         &self,
         fs: &dyn Fs,
         partition: &TopicPartition,
         offset: Offset,
+        digest: Option<Digest>,
     ) -> Result<(), TextFileError> {
         let _writing = self.writing.lock();
-        self.update_logs(fs, [(partition, |state: &mut LogState| state.cleaned_up_to = Some(offset))])
+        let edit = |state: &mut LogState| {
+            state.cleaned_up_to = Some(offset);
+            state.summary = state.summary.map(|it| Summary { digest, ..it });
+        };
+        self.update_logs(fs, [(partition, edit)])
     }
 
     /// Durably writes the checkpoint entries of a log that is about to move into this directory.

@@ -104,6 +104,10 @@ fn a_kill_leaves_no_recent_aborted_transaction_unverified() {
     let case = Case::new(false);
     let written = || {
         let fs = SimFs::new();
+        // With the same boot id, recovery trusts all that the killed process has written.
+        let boot_id = Path::new(platform::host::BOOT_ID_PATH);
+        fs.create_dir_all(boot_id.parent().unwrap()).unwrap();
+        crate::checkpoint::store_text(&fs, boot_id, "boot").unwrap();
         let logs = manager(&fs);
         let log = case.open(&logs, NOW).unwrap();
         case.write(&log, &case.batches[0]);
