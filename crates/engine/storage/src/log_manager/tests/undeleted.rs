@@ -459,3 +459,16 @@ fn a_log_whose_first_flush_failed_keeps_its_topic_id_in_a_later_power_cut() {
         assert!(open(&fs.only_synced(), &["/a"]).has_log_of(&tp, id(7)), "sync {after} failed");
     }
 }
+
+#[test]
+fn markers_of_earlier_releases_keep_the_start_offset() {
+    for marker in ["orders 0 1 0 3\n", "orders 0 1 0 3 1\n"] {
+        let (fs, tp) = (SimFs::new(), partition("orders", 0));
+        let logs = deleted(&fs, &tp);
+        let path = logs.deleted.lock()[0].join("deleted-log");
+        crate::checkpoint::store_text(&fs, &path, marker).unwrap();
+        logs.schedule_undelete(std::slice::from_ref(&tp), id(7));
+        retention_scan(&logs);
+        assert_eq!(create(&logs, &tp, 7).lock().unwrap().log_start_offset(), Offset(1), "{marker}");
+    }
+}
