@@ -35,9 +35,7 @@ fn a_transaction_index_that_is_damaged_in_an_open_log_is_refused_and_rebuilt() {
         harm(&fs, &path, how);
         let name = format!("{}: {how:?}", path.display());
         assert!(log.lock().unwrap().aborted_transactions(START, END).is_err(), "{name}");
-        let (base_offset, _) = parse_file_name(path.file_name().unwrap().to_str().unwrap()).unwrap();
-        let is_sealed = log.lock().unwrap().segment_at(base_offset).unwrap().shape.end_offset < END;
-        assert!(!is_sealed || log.lock().unwrap().cleaning_plan(END).is_err(), "{name}");
+        assert!(log.lock().unwrap().cleaning_plan(END).is_err(), "{name}");
         let (found, is_reported) = case.serve(&logs, &log).unwrap();
         assert!(found == intact && is_reported, "{name}");
     }
