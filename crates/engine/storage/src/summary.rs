@@ -54,7 +54,8 @@ impl fmt::Display for Summary {
 }
 
 /// A hash of the leader epochs and aborted transactions of a log's durable records. Both can be rebuilt from the batches, so an outdated
-/// digest only costs time. A change that removes records first stores a digest of those that remain, so that no crash leaves them unverified.
+/// digest only costs time. A truncation or deletion first stores a digest of the records that remain, so that no crash leaves them unverified.
+/// Compaction keeps the previous digest until it has replaced a segment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Digest {
     /// The local log start offset.

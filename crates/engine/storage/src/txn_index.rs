@@ -56,7 +56,7 @@ impl AbortedTxn {
     }
 }
 
-/// What an index file must contain, block by block. Only the last block can be shorter than [`BLOCK_BYTES`].
+/// The length and checksum of each block of an index file. Only the last block can be shorter than [`BLOCK_BYTES`].
 #[derive(Clone, Debug, Default)]
 struct Blocks(Vec<Block>);
 
