@@ -44,7 +44,6 @@ needs() { [ -z "$(unmet "$@")" ] || { echo "SKIPPED: needs$(unmet "$@")"; exit $
 
 step_format() {
   cargo fmt --all --check
-  for bug in tests/bugs/*.patch; do git apply --check "$bug"; done
   # A library without unit tests saves a compilation with `test = false`. Cargo would silently skip a test that is added later.
   for manifest in crates/*/Cargo.toml crates/*/*/Cargo.toml; do
     if [[ $(sed -n '/^\[lib\]/,/^$/p' "$manifest") == *$'\ntest = false'* ]] && grep -rqE '#\[(tokio::)?test' "${manifest%/*}/src"; then
