@@ -92,6 +92,8 @@ tags! {
         COPY = 20_002: ();
         /// Empty in a fetch and its response if both sides use reports. Otherwise the request is a report of the follower's durable ends.
         DURABLE_ENDS = 20_003: Vec<((Uuid, i32), Offset)>;
+        /// A consumer that copies the log wants the batches as they are stored, including those without records.
+        STORED_BATCHES = 20_004: ();
     }
     "a partition of a follower's Fetch" {
         /// The end of the follower's fsynced log.

@@ -12,9 +12,9 @@ use std::time::Duration;
 use coordinator::group::GroupSnapshot;
 use metadata::MetadataImage;
 use model::batch::{BATCH_HEADER_LEN, BatchHeader, TimestampType};
-use model::{LeaderEpoch, Millis, Offset, TopicPartition};
+use model::{Millis, Offset, TopicPartition};
 use node::Node;
-use replication::{FetchIsolation, Partition, ReadRequest};
+use replication::{Partition, ReadRequest};
 use tokio::runtime::Handle;
 
 use end_history::EndHistory;
@@ -249,15 +249,8 @@ fn seconds_since(timestamp: i64, now: Millis) -> Option<f64> {
 
 /// Reads the header of the batch that holds `offset`, without holding the partition's lock.
 fn header_at(partition: &Partition, offset: Offset, now: Millis) -> Option<BatchHeader> {
-    let request = ReadRequest {
-        offset,
-        max_bytes: 1,
-        min_one_batch: true,
-        // The caller stays below the high watermark. At this level, a read never starts a download from remote storage.
-        isolation: FetchIsolation::LogEnd,
-        current_leader_epoch: LeaderEpoch::NONE,
-        last_fetched_epoch: LeaderEpoch::NONE,
-    };
+    // The caller stays below the high watermark. Such a request never starts a download from remote storage.
+    let request = ReadRequest::by_leader(offset, 1);
     let slice = partition.read_local(request, now).ok()?.slice?;
     let mut header = [0; BATCH_HEADER_LEN];
     let read = platform::file::read_at(slice.descriptor()?, &mut header, slice.position()).ok()?;

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use client::copy::{DECOMPRESSED_BYTES_MAX, compare, has_holes};
-use model::{BatchHeader, Batches, Compression, LeaderEpoch, Offset};
+use model::{BatchHeader, Batches, Compression, Offset};
 use network::file_work;
 use network::memory::{Account, Kind, Reservation};
 use node::clock;
@@ -27,12 +27,9 @@ pub(crate) fn try_read(
     isolation: FetchIsolation,
 ) -> Result<Option<Bytes>, String> {
     let request = ReadRequest {
-        offset: Offset(offset),
-        max_bytes: bytes_max,
-        min_one_batch: true,
         isolation,
         current_leader_epoch: led.epoch,
-        last_fetched_epoch: LeaderEpoch::NONE,
+        ..ReadRequest::by_leader(Offset(offset), bytes_max)
     };
     let read = led.partition.read(request, clock::now()).map_err(|error| failed(&error))?;
     let Some(slice) = read.slice else { return Ok((!read.is_remote).then(Bytes::new)) };

@@ -203,13 +203,18 @@ impl RequestContext {
             return Some(self.response(bytes, muted_for));
         }
         let memory = self.resources.for_response(bytes.len());
-        assert_eq!(splices.len(), slices.len(), "every splice has its slice");
-        let mut parts = Vec::with_capacity(2 * splices.len() + 1);
-        let mut sent = 0;
-        for (splice, slice) in splices.into_iter().zip(slices) {
-            assert_eq!(splice.length, slice.len(), "a slice is as long as announced");
+        let mut parts = Vec::with_capacity(splices.len() + slices.len() + 1);
+        let (mut sent, mut slices) = (0, slices.into_iter());
+        for splice in splices {
             parts.push(Part::Bytes(bytes.slice(sent..splice.position)));
-            parts.push(slice.in_memory().map_or(Part::Slice(slice), Part::Bytes));
+            let mut filled = 0;
+            while filled < splice.length
+                && let Some(slice) = slices.next()
+            {
+                filled += slice.len();
+                parts.push(slice.in_memory().map_or(Part::Slice(slice), Part::Bytes));
+            }
+            assert_eq!(splice.length, filled, "the slices are as long as announced");
             sent = splice.position;
         }
         if sent < bytes.len() {

@@ -118,18 +118,19 @@ impl ResponseMemory {
     }
 }
 
-/// Returns the length of the whole batches that fit into `bytes_max`, but at least that of the first.
+/// Returns the length of the whole batches that fit into `bytes_max`, but at least up to the first that has records.
 fn whole_batches(slice: &LogSlice, bytes_max: usize) -> usize {
     if slice.len() <= bytes_max {
         return slice.len();
     }
-    let mut len = 0;
+    let (mut len, mut has_records) = (0, false);
     let visited = slice.visit_headers(|position, header| {
         let end = position + header.size();
-        if len > 0 && end > bytes_max {
+        if has_records && end > bytes_max {
             return ControlFlow::Break(());
         }
         len = end;
+        has_records |= header.records_count > 0;
         ControlFlow::Continue(())
     });
     if visited.is_ok() { len } else { slice.len() }

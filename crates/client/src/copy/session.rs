@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use model::Uuid;
 use protocol::messages::fetch::{FetchPartition, FetchRequest, FetchTopic, ForgottenTopic};
+use protocol::{UnknownTags, tags};
 
 use super::Key;
 
@@ -77,6 +78,7 @@ impl Session {
             session_epoch: self.epoch,
             topics: topics.collect(),
             forgotten_topics_data: forgotten.collect(),
+            unknown_tags: UnknownTags::of(tags::STORED_BATCHES, &()),
             ..FetchRequest::default()
         };
         (self.asked, self.is_in_flight) = (wanted, true);

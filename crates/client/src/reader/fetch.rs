@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use model::{BrokerId, Uuid, clamp};
-use protocol::Records;
 use protocol::messages::fetch::{FetchPartition, FetchRequest, FetchTopic, PartitionData};
+use protocol::{Records, UnknownTags, tags};
 
 use super::epochs::NO_EPOCH;
 use super::{Key, ReaderOptions};
@@ -77,6 +77,7 @@ impl Fetch {
             max_bytes: options.bytes_max,
             isolation_level: i8::from(options.committed_only),
             topics,
+            unknown_tags: UnknownTags::of(tags::STORED_BATCHES, &()),
             ..FetchRequest::default()
         };
         Self { request, names, max_wait: options.max_wait }

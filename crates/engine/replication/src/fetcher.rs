@@ -166,6 +166,8 @@ struct Followed {
     leader_high_watermark: Option<Offset>,
     /// The rate at which the requested records are charged to the follower throttle.
     rate: Option<Rate>,
+    /// When the partition last received throttled records.
+    served_at: Option<Instant>,
     stuck: Option<Stuck>,
 }
 
@@ -256,6 +258,7 @@ impl<E: LeaderEndpoint> Fetcher<E> {
                         failures: 0,
                         leader_high_watermark: None,
                         rate: None,
+                        served_at: None,
                         stuck: None,
                     };
                     self.partitions.insert(key, followed);
@@ -328,6 +331,10 @@ impl<E: LeaderEndpoint> Fetcher<E> {
                     position,
                 });
             }
+        }
+        if !self.dirty.is_empty() {
+            // Throttled partitions leave the session for each pause, and the leader queues them in the order of their return.
+            changed.sort_by_cached_key(|fetch| self.partitions.get(&fetch.key).and_then(|it| it.served_at));
         }
         refused.into_iter().for_each(|(key, error)| self.refused(key, &error));
         changed
@@ -456,6 +463,9 @@ impl<E: LeaderEndpoint> Fetcher<E> {
             };
             received += records.len();
             followed.partition.record_fetched_bytes(records.len(), followed.rate);
+            if followed.rate.is_some() && !records.is_empty() {
+                followed.served_at = Some(Instant::now());
+            }
             followed.leader_high_watermark = Some(offsets.high_watermark);
             let (partition, leader_epoch) = (Arc::clone(&followed.partition), followed.leader_epoch);
             appends.push(Append { partition, leader_epoch, records: records.clone(), offsets: *offsets });

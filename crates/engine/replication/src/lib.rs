@@ -22,8 +22,8 @@ pub use partition::isr_changes::IsrChanges;
 pub use partition::unflushed_partitions::UnflushedPartitions;
 pub use partition::watch::{Watch, WatchCallback, Watching};
 pub use partition::{
-    Brokers, FetchIsolation, Host, IsrProposal, IsrResponse, LeaderOffsets, LogSize, Partition,
-    PartitionError, PartitionOffsets, PartitionRead, PartitionStatus, ReadRequest, RemoteBatches,
+    Brokers, ConsumerView, FetchIsolation, Filler, Host, IsrProposal, IsrResponse, LeaderOffsets, LogSize,
+    Partition, PartitionError, PartitionOffsets, PartitionRead, PartitionStatus, ReadRequest, RemoteBatches,
     RemoteReadRequest, RemoteRecords, ReplicaState, TopicConfigs,
 };
 pub use replica_manager::{ReplicaManager, Topic};

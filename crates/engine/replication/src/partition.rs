@@ -6,6 +6,7 @@
 
 mod committed;
 mod compaction;
+mod consumer_view;
 pub mod contacts;
 mod copying;
 mod deleting;
@@ -42,6 +43,7 @@ use timebase::Monotonic;
 use crate::counters::PartitionCounters;
 use crate::leader::{Effect, Effects, Event, Leader};
 use crate::throttle::{ReplicationThrottles, TopicThrottles};
+pub use consumer_view::{ConsumerView, Filler};
 use contacts::FollowerContacts;
 pub use error::PartitionError;
 pub use following::LeaderOffsets;

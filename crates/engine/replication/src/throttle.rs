@@ -38,8 +38,8 @@ pub struct Rate(i64);
 /// The effect of the leader's throttle on a follower's read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Throttled {
-    /// The records were charged at this rate.
-    Charged(Rate),
+    /// The records must be charged at this rate when they are sent.
+    Limited(Rate),
     /// The records are withheld for this long.
     Paused(Duration),
 }
@@ -54,8 +54,8 @@ pub struct Throttle {
 }
 
 impl Rate {
-    /// Returns the size of one read, which is small enough to keep a low rate even.
-    pub(crate) fn read_bytes_max(self) -> usize {
+    /// Returns the limit for one response, which is small enough to keep a low rate even.
+    pub(crate) fn response_bytes_max(self) -> usize {
         usize::try_from(self.0 / 4).unwrap_or(usize::MAX).max(1)
     }
 
@@ -96,7 +96,8 @@ impl Throttle {
         (rate != i64::MAX).then_some(Rate(rate.max(1)))
     }
 
-    pub(crate) fn charge(&self, rate: Rate, bytes: usize) {
+    /// Charges bytes that were transferred.
+    pub fn charge(&self, rate: Rate, bytes: usize) {
         if bytes == 0 {
             return;
         }
@@ -108,13 +109,6 @@ impl Throttle {
         }
         let paid = paid_at.entry(rate).or_insert(earliest);
         *paid = ((*paid).max(earliest) + rate.cost(bytes)).min(now + WINDOW);
-    }
-
-    /// Takes back the charge for bytes that were not sent after all.
-    pub fn refund(&self, rate: Rate, bytes: usize) {
-        if let Some(paid) = self.paid_at.lock().get_mut(&rate) {
-            *paid = paid.checked_sub(rate.cost(bytes)).unwrap_or(*paid);
-        }
     }
 
     /// Returns how long transfers at this rate must pause.
@@ -189,8 +183,7 @@ mod tests {
         throttle.charge(rate, 2_000);
         assert_eq!(throttle.pause(rate), Some(Duration::from_secs(2) - BURST));
         tokio::time::advance(Duration::from_millis(1_500)).await;
-        throttle.charge(rate, 3_000);
-        throttle.refund(rate, 2_000);
+        throttle.charge(rate, 1_000);
         assert_eq!(throttle.pause(rate), Some(Duration::from_millis(1_500) - BURST));
         throttle.charge(rate, 1 << 30);
         assert_eq!(throttle.pause(rate), Some(WINDOW));

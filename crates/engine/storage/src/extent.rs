@@ -13,6 +13,8 @@ pub struct Extent {
     pub(crate) segment: Offset,
     pub(crate) positions: Range<u64>,
     pub(crate) offsets: Range<Offset>,
+    /// For a read, the offsets from the requested one up to the reader's upper bound. Otherwise the same as `offsets`.
+    pub(crate) readable: Range<Offset>,
     /// A gap that ends after this offset is damage.
     pub(crate) gaps_below: Offset,
     /// It is known to have had a batch that ends here or later.
@@ -30,6 +32,7 @@ impl Extent {
             segment: offsets.start,
             positions: 0..bytes,
             known_end: if limits.allows_hole_before(offsets.end) { offsets.start } else { offsets.end },
+            readable: offsets.clone(),
             offsets,
             gaps_below: limits.gaps_below,
             epochs: LeaderEpochCache::default(),

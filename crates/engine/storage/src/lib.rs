@@ -36,6 +36,7 @@ pub mod meta_properties;
 mod moved_dir;
 mod newest;
 mod offset_index;
+mod offset_ranges;
 pub mod partition_metadata;
 mod producer_replay;
 mod producer_snapshots;
@@ -47,6 +48,7 @@ pub mod retention_clock;
 pub mod scrub;
 mod segment;
 pub mod sim_fs;
+mod sparse_batches;
 pub mod stored_records;
 mod summary;
 mod time_index;
@@ -59,8 +61,8 @@ pub use damage::Damage;
 pub use extent::Extent;
 pub use fault::Fault;
 pub use log::{
-    AppendError, AppendInfo, Log, LogConfig, LogRead, LogSlice, MissingRecords, OpenHint, RecoveryReport,
-    StorageError, TimestampOffset, first_record_at,
+    AppendError, AppendInfo, Log, LogConfig, LogRead, LogSlice, MissingRecords, OpenHint, ReadBounds,
+    RecoveryReport, StorageError, TimestampOffset, first_record_at,
 };
 pub use log_manager::{LogListener, LogManager, ManagedLog};
 pub use tombstones::CopyPosition;

@@ -66,6 +66,7 @@ pub(crate) use cleaning::{
     Changed as CleaningChanged, CleaningPlan, LastOfProducer, SealedFile, SegmentShape,
 };
 pub use copies::{CopiedBatches, InvalidCopy};
+pub use read::ReadBounds;
 pub use retention::{Expired, PendingDeletion};
 use stored::Stored;
 use tiered::Tiered;

@@ -44,6 +44,15 @@ pub struct LogRead {
     pub available_bytes: usize,
     /// Describes the slice for `scrub::check_read`.
     pub extent: Option<Extent>,
+    /// The slice may have a batch without records, or one that lacks records at the reader's offset or at its upper bound. For
+    /// batches that have yet to be verified, only `scrub::check_read` can tell.
+    pub has_sparse_batches: bool,
+}
+
+impl LogRead {
+    pub(crate) fn empty(next_offset: Offset, available_bytes: usize) -> Self {
+        Self { slice: None, next_offset, available_bytes, extent: None, has_sparse_batches: false }
+    }
 }
 
 impl LogSlice {

@@ -31,10 +31,11 @@ use crate::gap_limits::GapLimits;
 use crate::location::{LOG_SUFFIX, parse_file_name};
 use crate::log::{Log, LogSlice, SegmentToCopy};
 use crate::log_manager::{Known, LogDir, LogManager, ManagedLog, Suspicion, dir_name};
+use crate::sparse_batches::SparseBatches;
 use crate::summary::Summary;
 use progress::Progress;
 pub use repair::{Copies, RepairError, check_copy, repair};
-use verify::verify;
+use verify::{verify, verify_each};
 
 /// Bytes charged to the throttle for opening a log, so that a pass over many small logs is throttled too.
 const BYTES_PER_LOG: u64 = 256 << 10;
@@ -264,21 +265,28 @@ pub fn search(log: &Log, end: Offset) -> impl FnOnce() -> Option<Damage> + use<>
     }
 }
 
-/// Verifies the batches of a read before they are served. Call this without a lock. Blocks on disk I/O.
+/// Verifies the batches of a read before they are served, and returns their `LogRead::has_sparse_batches`. Call this without a lock.
+/// Blocks on disk I/O.
 ///
 /// # Errors
 /// `Corrupt`, which the caller must pass to [`ManagedLog::check_disk`]; `Io`.
-pub fn check_read(log: &ManagedLog, slice: &LogSlice, extent: &Extent) -> Result<(), StorageError> {
+pub fn check_read(log: &ManagedLog, slice: &LogSlice, extent: &Extent) -> Result<bool, StorageError> {
+    let mut sparse = SparseBatches::default();
     let found = serving::run_blocking_read(|| {
         let epochs = log.lock().map(|log| log.epochs().clone()).unwrap_or_default();
-        match verify(slice.source(), &Extent { epochs, ..extent.clone() }, None)? {
+        let with_epochs = Extent { epochs, ..extent.clone() };
+        match verify_each(slice.source(), &with_epochs, None, &mut |header| sparse.note(header))? {
             found if found.is_empty() || log.lock().is_ok_and(|log| !log.is_outdated(extent)) => Ok(found),
             _ => Err(io::Error::other("the log was truncated during the read")),
         }
     });
     check(extent, found)?;
-    log.mark_verified(extent.offsets.clone());
-    Ok(())
+    if let Ok(mut locked) = log.lock() {
+        locked.add_sparse_batches(extent.segment, &sparse);
+    }
+    // Including a compaction gap before the batches joins them to the previous read.
+    log.mark_verified(extent.offsets.start.min(extent.readable.start)..extent.offsets.end);
+    Ok(sparse.affect(&extent.offsets, &extent.readable))
 }
 
 /// Verifies a segment before it is uploaded. Afterwards every replica may delete its own, intact copy. Slow.

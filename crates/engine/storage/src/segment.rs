@@ -14,6 +14,7 @@ use crate::gap_limits::GapLimits;
 use crate::location::{DELETED_SUFFIX, INDEX_SUFFIX, LOG_SUFFIX, LogLocation, SEGMENT_SUFFIXES};
 use crate::offset_index::OffsetIndex;
 use crate::reader::HeaderScan;
+use crate::sparse_batches::SparseBatches;
 use crate::time_index::{MaxTimestamp, TimeIndex};
 use crate::txn_index::TxnIndex;
 
@@ -49,6 +50,7 @@ pub(crate) struct Segment {
     first_timestamp: Option<i64>,
     /// In order of position.
     pub(crate) damage: Vec<Damage>,
+    pub(crate) sparse_batches: SparseBatches,
 }
 
 /// A batch's header and file position.
@@ -89,6 +91,7 @@ impl Segment {
             has_seen_all: false,
             first_timestamp: None,
             damage: Vec::new(),
+            sparse_batches: SparseBatches::default(),
         }
     }
 
@@ -99,6 +102,7 @@ impl Segment {
             max_timestamp: self.max_timestamp,
             has_seen_all: self.has_seen_all,
             first_timestamp: self.first_timestamp,
+            sparse_batches: self.sparse_batches.clone(),
             ..Self::existing(location, self.base_offset, self.size, self.created)
         }
     }
@@ -177,6 +181,7 @@ impl Segment {
         if self.size == 0 {
             self.first_timestamp = Some(header.max_timestamp);
         }
+        self.sparse_batches.note(header);
         let position = self.size;
         let size = header.size() as u64;
         self.size += size;

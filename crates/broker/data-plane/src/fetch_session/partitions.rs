@@ -92,9 +92,9 @@ pub(crate) struct SessionPartition {
     /// Result of the last check, or `None` if the reader has listed the partition since.
     found: Option<ErrorCode>,
     is_unknown: bool,
-    /// Sequence number of the last time it returned records. The partition that has waited longest goes
-    /// first.
-    served: u64,
+    /// Position in the queue for room in a response. A partition goes to the back when it joins the session, and when it is sent
+    /// with records or an error.
+    turn: u64,
 }
 
 #[derive(Debug, Default)]
@@ -109,7 +109,8 @@ pub(crate) struct SessionPartitions {
     listed: Vec<u32>,
     /// An empty list that becomes `due` at the next check, so that checks allocate nothing.
     spare: Vec<u32>,
-    servings: u64,
+    /// The turn of the partition at the back of the queue.
+    last_turn: u64,
     /// Number of partitions that do not exist.
     unknown: usize,
     /// Total length of the partitions' topic names.
@@ -196,6 +197,7 @@ impl SessionPartitions {
             self.mark(slot);
             return slot;
         }
+        self.last_turn += 1;
         let partition = SessionPartition {
             key: key.clone(),
             params,
@@ -210,7 +212,7 @@ impl SessionPartitions {
             is_listed: false,
             found: None,
             is_unknown: false,
-            served: 0,
+            turn: self.last_turn,
         };
         let slot = self.free.pop().unwrap_or_else(|| {
             self.slots.push(None);
@@ -267,8 +269,7 @@ impl SessionPartitions {
         // The list may contain a reused slot twice, or an empty slot.
         due.retain(|slot| self.get_mut(*slot).is_some_and(|it| std::mem::take(&mut it.is_due)));
         if due.len() > 1 {
-            let served = |slot: u32| self.slots[slot as usize].as_ref().map_or(0, |it| it.served);
-            due.sort_unstable_by_key(|slot| (served(*slot), *slot));
+            due.sort_unstable_by_key(|slot| self.slots[*slot as usize].as_ref().map_or(0, |it| it.turn));
         }
         due
     }
@@ -285,13 +286,15 @@ impl SessionPartitions {
         self.len() > self.unknown
     }
 
+    /// Moves a partition to the back of the queue.
+    pub(crate) fn end_turn(&mut self, slot: u32) {
+        self.last_turn += 1;
+        let turn = self.last_turn;
+        self.get_mut(slot).into_iter().for_each(|partition| partition.turn = turn);
+    }
+
     /// Records the result of checking a partition, and returns its urgency.
     pub(crate) fn note(&mut self, slot: u32, outcome: &FetchOutcome) -> Urgency {
-        if outcome.has_records {
-            self.servings += 1;
-            let servings = self.servings;
-            self.get_mut(slot).into_iter().for_each(|partition| partition.served = servings);
-        }
         // A waiting request keeps these records, so that an append to another partition does not make it read them again.
         if outcome.has_records && outcome.is_stable {
             if self

@@ -69,6 +69,9 @@ fn scan(context: &FetchContext, outcome: impl Fn(i32) -> FetchOutcome) -> Vec<(i
         let partition = session.partitions.get_mut(slot).unwrap().key.partition;
         let outcome = outcome(partition);
         session.partitions.note(slot, &outcome);
+        if outcome.has_records {
+            session.partitions.end_turn(slot);
+        }
         (partition, session.partitions.get_mut(slot).unwrap().record_for_response(&outcome))
     });
     scan.collect()

@@ -11,8 +11,10 @@
 //!
 //! The first partition with records returns at least one batch, however large; after that the limits are
 //! strict. A request waits up to `max.wait.ms` until `min.bytes` are available, unless there is an error or nothing to wait
-//! for. Record bytes are not touched here: the response refers to slices of segment files. A session's
-//! partitions are checked only when they change (`scan.rs`), so idle ones cost nothing.
+//! for.
+//!
+//! A fetch first *locates* its records as slices of segment files (`scan.rs`). It repeats that for the partitions that change while it
+//! waits, so idle ones cost nothing. Only the records that it then sends are verified, charged and counted (`respond.rs`).
 //!
 //! Followers fetch like consumers, but up to the log end offset. A private tagged field carries the end of
 //! their fsynced log (docs/formats.md), which they update while the fetch waits (`report.rs`). Their fetch offset is an acknowledgement, and is recorded before the
@@ -28,6 +30,7 @@ mod copy;
 mod memory_permit;
 mod read;
 mod report;
+mod respond;
 mod scan;
 
 use std::ops::RangeInclusive;
@@ -39,27 +42,23 @@ use model::{BrokerEpoch, BrokerId, ErrorCode, Offset, clamp};
 use network::compute::Lane;
 use network::connection::Reply;
 use network::file_work;
-use network::response::Response;
 use node::clock;
 use node::counters::waiting::Operation;
-use node::responses::endpoints;
 use node::responses::entries::{UNKNOWN_PARTITIONS_MAX, truncate_topic_name};
 use protocol::Decoder;
-use protocol::messages::fetch::{
-    FetchPartition, FetchRequest, FetchResponse, FetchableTopicResponse, NodeEndpoint, PartitionData,
-};
+use protocol::Str;
+use protocol::messages::fetch::{FetchPartition, FetchRequest, FetchResponse};
 use protocol::tags;
-use protocol::{Str, UnknownTags};
-use replication::{FetchIsolation, Partition, PartitionRead, Watch};
+use replication::{ConsumerView, FetchIsolation, Filler, Partition, PartitionRead, Watch};
 use security::acl;
-use storage::log::LogSlice;
 use timebase::Monotonic;
 use tokio::time::Instant;
 
-use crate::fetch_session::{FetchContext, FetchKey, FetchMetadata, FetchParams, SessionPartition};
+use crate::fetch_session::{FetchContext, FetchKey, FetchMetadata, FetchParams};
 use memory_permit::MemoryWait;
 use read::{Limits, ReadOutcome};
-use scan::{PartitionResult, ScanResults};
+use respond::{QuotaCharge, push};
+use scan::ScanResults;
 
 use crate::Context;
 
@@ -103,7 +102,7 @@ pub(super) fn handle(context: Context, input: Decoder) -> protocol::wire::Result
 /// Answers with what the partitions have now, or waits up to `wait` for more.
 fn start(mut fetch: Fetch, wait: Duration) -> Reply {
     fetch.scan();
-    if fetch.is_done() {
+    if fetch.is_done() && fetch.try_prepare() {
         return match fetch.respond() {
             Some(response) => Reply::Now(response),
             None => Reply::Close("fetch response cannot be encoded".to_owned()),
@@ -119,8 +118,11 @@ fn start(mut fetch: Fetch, wait: Duration) -> Reply {
     let response = Box::pin(async move {
         let service = Arc::clone(&fetch.context.service);
         let wait = service.node.metrics.waiting.begin(Operation::Fetch);
-        let fetch = fetch.wait(deadline).await;
+        let mut fetch = fetch.wait(deadline).await;
         drop(wait);
+        if !fetch.try_prepare() {
+            fetch = fetch.run_blocking(|fetch| _ = fetch.try_prepare()).await;
+        }
         fetch.respond()
     });
     // Reports are further requests on the connection.
@@ -145,8 +147,11 @@ fn refused_all(version: i16, request: &FetchRequest) -> FetchResponse {
                 topic: Arc::clone(&name),
                 partition: requested.partition,
             };
-            let (data, _) = ReadOutcome::failed(ErrorCode::UnknownServerError)
-                .into_data(requested.partition, FetchIsolation::HighWatermark);
+            let data = ReadOutcome::failed(ErrorCode::UnknownServerError).to_data(
+                requested.partition,
+                FetchIsolation::HighWatermark,
+                0,
+            );
             push(&mut responses, &key, data);
         }
     }
@@ -195,6 +200,9 @@ fn begin_session(context: &Context, request: &FetchRequest) -> Result<FetchConte
         context.node.replicas.host().follower_contacts.heard_from(id, until);
     }
     let partition_count: usize = request.topics.iter().map(|topic| topic.partitions.len()).sum();
+    // A client that rotates its partitions with every request would lose the same ones to every throttled response.
+    let has_quota = || context.node.live.client_quotas.fetch_bytes_max(context.client()) < usize::MAX;
+    let is_kept = partition_count >= KEPT_PARTITIONS_MIN || partition_count > 1 && has_quota();
     let metadata = FetchMetadata {
         session_id: request.session_id,
         epoch: request.session_epoch,
@@ -204,8 +212,7 @@ fn begin_session(context: &Context, request: &FetchRequest) -> Result<FetchConte
         isolation: isolation(request),
         partitions_max: image.partition_count() + UNKNOWN_PARTITIONS_MAX,
         metadata_offset: image.offset(),
-        connection: (replica(request).is_none() && partition_count >= KEPT_PARTITIONS_MIN)
-            .then_some(context.connection),
+        connection: (replica(request).is_none() && is_kept).then_some(context.connection),
     };
     let next_id = || rand::random::<i32>() & i32::MAX;
     context.service.fetch_sessions.begin(metadata, partition_params, &forgotten, now, next_id)
@@ -223,6 +230,15 @@ fn isolation(request: &FetchRequest) -> FetchIsolation {
         (false, _) => FetchIsolation::LogEnd,
         (true, 1) => FetchIsolation::TxnCommitted,
         (true, _) => FetchIsolation::HighWatermark,
+    }
+}
+
+/// Chooses the filler that the clients of a request version understand. segmentio/kafka-go uses version 10, and rskafka 4.
+fn filler(version: i16) -> Filler {
+    match version {
+        ..10 => Filler::EmptyBatch,
+        10 => Filler::EarlyMarker,
+        _ => Filler::Marker,
     }
 }
 
@@ -256,6 +272,8 @@ struct Fetch {
     takes_reports: bool,
     round: ScanResults,
     memory_wait: MemoryWait,
+    /// Set once the located records are final.
+    quota_charge: Option<QuotaCharge>,
     /// Time spent waiting for new records, which is not latency.
     polled: Duration,
 }
@@ -273,7 +291,9 @@ impl Fetch {
         let min_bytes = clamp::limit(request.min_bytes).min(max_bytes);
         let may_wait = request.max_wait_ms > 0 && session.has_partitions;
         let may_follow = isolation != FetchIsolation::LogEnd && context.api_version >= FOLLOWERS_SINCE;
-        let limits = Limits { max_bytes, isolation, replica, may_follow };
+        let wants_stored = replica.is_some() || request.unknown_tags.has(tags::STORED_BATCHES);
+        let view = (!wants_stored).then(|| ConsumerView { filler: filler(context.api_version) });
+        let limits = Limits { max_bytes, isolation, replica, may_follow, view };
         let is_sent = may_follow && context.node.settings.rack_aware && !request.rack_id.is_empty();
         let rack = is_sent.then(|| request.rack_id.clone());
         let is_watching = session.is_kept;
@@ -293,6 +313,7 @@ impl Fetch {
             takes_reports,
             round,
             memory_wait,
+            quota_charge: None,
             polled,
         }
     }
@@ -368,150 +389,21 @@ impl Fetch {
     }
 
     /// Finishes the last check on a blocking thread, if it stopped to avoid waiting for the disk.
-    async fn finish_scan(mut self) -> Self {
-        if !self.round.is_cut_short {
-            return self;
-        }
+    async fn finish_scan(self) -> Self {
+        if self.round.is_cut_short { self.run_blocking(Self::scan).await } else { self }
+    }
+
+    /// Runs `step` on a thread that may wait for the disk.
+    async fn run_blocking(mut self, step: fn(&mut Self)) -> Self {
         let context = self.context.clone();
-        let scan = move || {
-            context.work(|| self.scan());
+        let work = move || {
+            context.work(|| step(&mut self));
             self
         };
-        file_work::run(scan).await
+        file_work::run(work).await
     }
 
     fn uses_topic_ids(&self) -> bool {
         self.context.api_version >= TOPIC_IDS_SINCE
     }
-
-    /// Updates the partitions' byte counters and, for consumers only, their request counters and the latency.
-    fn count(&self) {
-        if self.limits.replica.is_some() {
-            for partition_result in self.round.results() {
-                if let (Some(partition), ReadOutcome::Read(read)) =
-                    (&partition_result.partition, &partition_result.found)
-                {
-                    let bytes = read.slice.as_ref().map_or(0, LogSlice::len) as u64;
-                    partition.counters.replication_bytes_out.add(bytes);
-                }
-            }
-            return;
-        }
-        let latency = self.context.stamp.received.elapsed().saturating_sub(self.polled);
-        self.context.node.metrics.fetch_latency.here().record(latency);
-        for partition_result in self.round.results() {
-            let Some(partition) = &partition_result.partition else {
-                self.context.node.metrics.unknown_partitions.fetch.add(1);
-                continue;
-            };
-            let counters = &partition.counters;
-            counters.fetch_requests.add(1);
-            counters.fetch_us.add_micros(latency);
-            match &partition_result.found {
-                ReadOutcome::Read(read) => {
-                    counters.messages_out.add(read.offset_count);
-                    counters.bytes_out.add(read.slice.as_ref().map_or(0, LogSlice::len) as u64);
-                }
-                ReadOutcome::Failed { .. } => counters.failed_fetch_requests.add(1),
-            }
-        }
-    }
-
-    fn respond(mut self) -> Option<Response> {
-        let (wait, comes_later) = match self.limits.replica {
-            Some(_) => (Duration::ZERO, false),
-            None => self.context.charge_fetch(self.round.bytes),
-        };
-        if comes_later {
-            return self.respond_without_records(wait);
-        }
-        self.count();
-        let (mut slices, mut responses, mut now) = (Vec::new(), Vec::new(), None);
-        let (mut session, isolation) = (self.session.session.lock(), self.limits.isolation);
-        let mut add = |partition: &mut SessionPartition, found: ReadOutcome| {
-            let has_changed = partition.record_for_response(&found.outcome());
-            if has_changed || self.session.is_full {
-                let (data, slice) = found.into_data(partition.key.partition, isolation);
-                slices.extend(slice.map(|slice| slice.seen_at(*now.get_or_insert_with(clock::now))));
-                push(&mut responses, &partition.key, data);
-            }
-        };
-        if self.session.is_full {
-            session.partitions.visit_listed(|slot, partition| {
-                let found = self.round.take(slot, partition.result_index).map(|result| result.found);
-                let found = found.unwrap_or_else(|| ReadOutcome::Read(partition.unchanged()));
-                add(partition, found);
-            });
-        } else {
-            for PartitionResult { slot, found, .. } in self.round.take_all() {
-                if let Some(partition) = session.partitions.get_mut(slot) {
-                    add(partition, found);
-                }
-            }
-        }
-        drop(session);
-        let mut response =
-            FetchResponse { session_id: self.session.session_id, responses, ..Default::default() };
-        if self.takes_reports {
-            response.unknown_tags.mark(tags::DURABLE_ENDS);
-        }
-        if self.context.api_version >= 16 {
-            fill_endpoints(&self.context, &mut response);
-        } else {
-            clear_leaders(&mut response);
-        }
-        self.context.encode_and_charge(&response, slices, &|_| wait)
-    }
-
-    /// Responds with only a throttle time. The session is left unchanged, so the next request finds the same
-    /// records.
-    fn respond_without_records(self, wait: Duration) -> Option<Response> {
-        self.session.session.lock().partitions.discard_unsent();
-        let session_id = if self.session.is_full {
-            // Close the new session: the reader starts over and never learns its id.
-            self.context.service.fetch_sessions.close(self.session.session_id);
-            0
-        } else {
-            self.session.session_id
-        };
-        let response = FetchResponse { session_id, ..FetchResponse::default() };
-        self.context.encode_and_charge(&response, Vec::new(), &|_| wait)
-    }
-}
-
-/// Adds a partition to the response, reusing the last topic entry if it matches, as it usually does.
-fn push(responses: &mut Vec<FetchableTopicResponse>, key: &FetchKey, data: PartitionData) {
-    let is_same =
-        |topic: &FetchableTopicResponse| topic.topic_id == key.topic_id && *topic.topic == *key.topic;
-    if let Some(topic) = responses.last_mut().filter(|topic| is_same(topic)) {
-        topic.partitions.push(data);
-        return;
-    }
-    responses.push(FetchableTopicResponse {
-        topic: (&*key.topic).into(),
-        topic_id: key.topic_id,
-        partitions: vec![data],
-        unknown_tags: UnknownTags::default(),
-    });
-}
-
-fn clear_leaders(response: &mut FetchResponse) {
-    for partition in response.responses.iter_mut().flat_map(|topic| &mut topic.partitions) {
-        partition.current_leader = Default::default();
-    }
-}
-
-fn fill_endpoints(context: &Context, response: &mut FetchResponse) {
-    let partitions = response.responses.iter().flat_map(|topic| &topic.partitions);
-    let leaders = partitions.map(|partition| partition.current_leader.leader_id);
-    let endpoints = endpoints::leader_addresses(context, leaders).into_iter();
-    response.node_endpoints = endpoints
-        .map(|leader| NodeEndpoint {
-            node_id: leader.node_id,
-            host: leader.host,
-            port: leader.port,
-            rack: leader.rack,
-            unknown_tags: UnknownTags::default(),
-        })
-        .collect();
 }

@@ -311,7 +311,7 @@ impl LeaderEndpoint for Direct {
         let replica =
             ReplicaState { id: BrokerId(1), broker_epoch: BrokerEpoch(1), log_start_offset, durable_end };
         let request = ReadRequest { last_fetched_epoch, ..ReadRequest::by_leader(offset, 1 << 20) };
-        let read = self.0.read_for_replica(replica, request, NOW).unwrap();
+        let read = self.0.locate_for_replica(replica, request, 0, NOW).unwrap();
         let mut records = Vec::new();
         if let Some(slice) = read.slice {
             slice.read_to(&mut records).unwrap();

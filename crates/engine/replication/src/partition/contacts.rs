@@ -174,7 +174,7 @@ mod tests {
         let (id, end) = (BrokerId(2), Offset(1));
         let replica =
             ReplicaState { id, broker_epoch: BrokerEpoch(1), log_start_offset: Offset(0), durable_end: end };
-        partition.read_for_replica(replica, ReadRequest::by_leader(end, 1), NOW).unwrap();
+        partition.locate_for_replica(replica, ReadRequest::by_leader(end, 1), 0, NOW).unwrap();
         partition.host.follower_contacts.heard_from(id, Monotonic(2_000));
         assert_eq!(offer_after(&partition, 0..=3), None);
         assert!(!partition.lock().is_queued_for_contacts, "an idle partition is not checked");
@@ -196,7 +196,7 @@ mod tests {
         let (id, end) = (BrokerId(2), Offset(1));
         let replica =
             ReplicaState { id, broker_epoch: BrokerEpoch(1), log_start_offset: Offset(0), durable_end: end };
-        partition.read_for_replica(replica, ReadRequest::by_leader(end, 1), NOW).unwrap();
+        partition.locate_for_replica(replica, ReadRequest::by_leader(end, 1), 0, NOW).unwrap();
         append(&partition, true);
         change(&|image| image.directories = vec![Uuid([1; 16]), STALLED_DIR]);
         assert!(!partition.is_committed(Offset(2)));

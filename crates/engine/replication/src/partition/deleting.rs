@@ -192,7 +192,7 @@ mod tests {
         for (log_start_offset, joins) in [(Offset(0), false), (end, true)] {
             let replica =
                 ReplicaState { id, broker_epoch: BrokerEpoch(1), log_start_offset, durable_end: end };
-            partition.read_for_replica(replica, ReadRequest::by_leader(end, 1), NOW).unwrap();
+            partition.locate_for_replica(replica, ReadRequest::by_leader(end, 1), 0, NOW).unwrap();
             assert_eq!(partition.isr_proposal().is_some(), joins);
         }
     }

@@ -1,11 +1,14 @@
 //! Reads from a partition: isolation levels, and detection of a reader whose log has diverged.
+//!
+//! A read has two steps. *Locating* the records is cheap and can be repeated or abandoned. [`PartitionRead::verify`] may read
+//! all their bytes, and is for records that will be used. The `read` functions do both.
 
 use std::sync::Arc;
 
 use model::{BrokerId, LeaderEpoch, Millis, Offset};
 use storage::log::{Log, LogSlice};
 use storage::scrub::check_read;
-use storage::{AbortedTxn, Extent, ManagedLog};
+use storage::{AbortedTxn, Extent, ManagedLog, ReadBounds};
 
 use super::{Partition, PartitionError, State, failed};
 use crate::leader::Event;
@@ -23,6 +26,8 @@ pub enum FetchIsolation {
 #[derive(Clone, Copy, Debug)]
 pub struct ReadRequest {
     pub offset: Offset,
+    /// A read of the local log ends with the first batch that holds or follows this offset.
+    pub last_wanted: Option<Offset>,
     pub max_bytes: usize,
     /// The first batch is returned even if it is larger than `max_bytes`.
     pub min_one_batch: bool,
@@ -38,6 +43,7 @@ impl ReadRequest {
     pub fn by_leader(offset: Offset, max_bytes: usize) -> Self {
         Self {
             offset,
+            last_wanted: None,
             max_bytes,
             min_one_batch: true,
             isolation: FetchIsolation::LogEnd,
@@ -71,8 +77,22 @@ pub struct PartitionRead {
     pub diverging_epoch: Option<(LeaderEpoch, Offset)>,
     /// Set if the reader is a throttled follower.
     pub throttled: Option<Throttled>,
-    /// Set while the slice has yet to be verified.
-    pub(super) unverified: Option<Box<(Arc<ManagedLog>, Extent)>>,
+    /// See `LogRead::has_sparse_batches`.
+    pub(super) has_sparse_batches: bool,
+    /// Set until [`Self::verify`] has succeeded, unless the slice is among the log's latest batches.
+    pub(super) old_read: Option<Box<OldRead>>,
+}
+
+/// A read of records that were not written just now.
+#[derive(Debug)]
+pub(super) struct OldRead {
+    log: Arc<ManagedLog>,
+    extent: Extent,
+    offset: Offset,
+    /// Whether the batches are older than this process, and nothing has verified them.
+    pub(super) is_unverified: bool,
+    /// Whether the reader needs them verified in any case.
+    pub(super) is_critical: bool,
 }
 
 /// A snapshot of a partition's offsets.
@@ -118,7 +138,7 @@ impl PartitionRead {
     #[must_use]
     pub fn counted_bytes(&self, max_bytes: usize) -> usize {
         match self.available_bytes {
-            usize::MAX => usize::MAX,
+            available @ (0 | usize::MAX) => available,
             available => available.min(max_bytes).max(self.slice.as_ref().map_or(0, LogSlice::len)),
         }
     }
@@ -140,41 +160,69 @@ impl PartitionRead {
             preferred_read_replica: None,
             diverging_epoch,
             throttled: None,
-            unverified: None,
+            has_sparse_batches: false,
+            old_read: None,
         }
     }
 
-    /// Verifies the batches, if they need it. Call this without the partition's lock.
-    pub(super) fn verified(mut self) -> Result<Self, PartitionError> {
-        if let (Some(unverified), Some(slice)) = (self.unverified.take(), &self.slice) {
-            let (log, extent) = &*unverified;
-            check_read(log, slice, extent).map_err(|error| failed(log, error))?;
+    /// Verifies the batches if they need it, which blocks on disk I/O. Call this before using the slice, without the partition's lock.
+    ///
+    /// # Errors
+    /// The batches are damaged, or the disk fails.
+    #[inline]
+    pub fn verify(&mut self) -> Result<(), PartitionError> {
+        let (Some(old), Some(slice)) = (&self.old_read, &self.slice) else { return Ok(()) };
+        if old.is_unverified || old.is_critical {
+            self.has_sparse_batches =
+                check_read(&old.log, slice, &old.extent).map_err(|error| failed(&old.log, error))?;
         }
-        Ok(self)
+        old.log.note_old_read(old.offset, slice.len());
+        self.old_read = None;
+        Ok(())
+    }
+
+    fn verified(mut self) -> Result<Self, PartitionError> {
+        self.verify().map(|()| self)
     }
 }
 
 impl Partition {
-    /// Locates the requested records. Reads no record bytes beyond batch headers, unless they must be verified.
+    /// Locates and verifies the requested records.
+    ///
+    /// # Errors
+    /// Same as [`Self::locate`] and [`PartitionRead::verify`].
+    pub fn read(&self, request: ReadRequest, now: Millis) -> Result<PartitionRead, PartitionError> {
+        self.locate(request, now)?.verified()
+    }
+
+    /// Like [`Self::read`], with [`Self::locate_local`].
+    ///
+    /// # Errors
+    /// Same as those.
+    pub fn read_local(&self, request: ReadRequest, now: Millis) -> Result<PartitionRead, PartitionError> {
+        self.locate_local(request, now)?.verified()
+    }
+
+    /// Locates the requested records. Reads only a few batch headers.
     ///
     /// # Errors
     /// This broker is not the leader, the leader epoch does not match, the offset is out of range, or the
     /// disk fails.
-    pub fn read(&self, request: ReadRequest, now: Millis) -> Result<PartitionRead, PartitionError> {
+    pub fn locate(&self, request: ReadRequest, now: Millis) -> Result<PartitionRead, PartitionError> {
         let mut state = self.leading(request.current_leader_epoch, now)?;
         let read = self.read_open(&mut state, request)?;
         drop(state);
-        self.with_remote_records(read.verified()?, request)
+        self.with_remote_records(read, request)
     }
 
-    /// Like [`Self::read`], but also works on a follower, up to the high watermark that it learned from the
+    /// Like [`Self::locate`], but also works on a follower, up to the high watermark that it learned from the
     /// leader (KIP-392).
     ///
     /// # Errors
-    /// Same as [`Self::read`]; `NotLeader` if this broker has no replica.
-    pub fn read_local(&self, request: ReadRequest, now: Millis) -> Result<PartitionRead, PartitionError> {
+    /// Same as [`Self::locate`]; `NotLeader` if this broker has no replica.
+    pub fn locate_local(&self, request: ReadRequest, now: Millis) -> Result<PartitionRead, PartitionError> {
         let leader = self.followed_leader();
-        let Some((_, current)) = leader else { return self.read(request, now) };
+        let Some((_, current)) = leader else { return self.locate(request, now) };
         let requested = request.current_leader_epoch;
         if requested != LeaderEpoch::NONE && requested < current {
             return Err(PartitionError::FencedLeaderEpoch { requested, current });
@@ -186,11 +234,11 @@ impl Partition {
             Ok(mut state) => {
                 let read = self.read_open(&mut state, request)?;
                 drop(state);
-                self.with_remote_records(read.verified()?, request)
+                self.with_remote_records(read, request)
             }
             // This broker is no longer a follower in that epoch.
             Err(PartitionError::FencedLeaderEpoch { .. } | PartitionError::NotReplica(_)) => {
-                self.read(request, now)
+                self.locate(request, now)
             }
             Err(error) => Err(error),
         }
@@ -257,7 +305,9 @@ impl Partition {
         let upper_bound = offsets.upper_bound(request.isolation);
         if request.offset < upper_bound {
             read.has_more = true;
-            let found = log.read(request.offset, upper_bound, request.max_bytes, request.min_one_batch);
+            let ReadRequest { offset: from, last_wanted, max_bytes, min_one_batch, .. } = request;
+            let found =
+                log.read_within(ReadBounds { from, last_wanted, upper_bound, max_bytes, min_one_batch });
             let found = found.map_err(|error| failed(&open.log, error))?;
             if request.isolation == FetchIsolation::TxnCommitted && found.slice.is_some() {
                 let aborted = log.aborted_transactions(request.offset, found.next_offset);
@@ -269,12 +319,16 @@ impl Partition {
             if let Some(extent) =
                 found.extent.filter(|_| found.slice.as_ref().is_some_and(|slice| !slice.is_recent()))
             {
-                open.log.note_old_read(request.offset, found.slice.as_ref().map_or(0, LogSlice::len));
-                // Coordinators and replicas build on what they read. Other readers pay only for files that were out of this process's sight.
-                let needs_check =
-                    request.isolation == FetchIsolation::LogEnd || open.log.is_unverified(extent.offsets());
-                read.unverified = needs_check.then(|| Box::new((Arc::clone(&open.log), extent)));
+                read.old_read = Some(Box::new(OldRead {
+                    log: Arc::clone(&open.log),
+                    offset: from,
+                    is_unverified: open.log.is_unverified(extent.offsets()),
+                    // Coordinators and replicas build on what they read.
+                    is_critical: request.isolation == FetchIsolation::LogEnd,
+                    extent,
+                }));
             }
+            read.has_sparse_batches = found.has_sparse_batches;
             (read.slice, read.available_bytes) = (found.slice, found.available_bytes);
         } else if request.isolation != FetchIsolation::LogEnd {
             drop(log);

@@ -1,7 +1,7 @@
 //! The leader's handling of followers, whose fetches acknowledge records and determine the ISR.
 
 use model::{BrokerEpoch, BrokerId, LeaderEpoch, Millis, Offset, Uuid};
-use storage::log::{Log, LogSlice};
+use storage::log::Log;
 
 use super::open::{OpenPartition, Role};
 use super::read::{check_replica, offsets};
@@ -49,16 +49,17 @@ pub enum IsrResponse {
 }
 
 impl Partition {
-    /// Like [`Self::read`], for a follower. Its position is recorded first, so that the response includes the
-    /// resulting high watermark.
+    /// Like [`Self::locate`], for a follower. Its position is recorded first, so that the response includes the
+    /// resulting high watermark. `throttled_bytes` is the size of the throttled records that the response already has.
     ///
     /// # Errors
-    /// Same as [`Self::read`]; `NotReplica`; `StaleBrokerEpoch` for a fetch from an earlier incarnation of
+    /// Same as [`Self::locate`]; `NotReplica`; `StaleBrokerEpoch` for a fetch from an earlier incarnation of
     /// the broker.
-    pub fn read_for_replica(
+    pub fn locate_for_replica(
         &self,
         replica: ReplicaState,
         request: ReadRequest,
+        throttled_bytes: usize,
         now: Millis,
     ) -> Result<PartitionRead, PartitionError> {
         let mut state = self.leading(request.current_leader_epoch, now)?;
@@ -110,34 +111,32 @@ impl Partition {
         self.apply_effects(&mut state, effects);
         state.waiters.wake_deleted();
         let mut read = match rate {
-            Some(rate) => self.read_throttled(&mut state, request, rate)?,
+            Some(rate) => self.locate_throttled(&mut state, request, rate, throttled_bytes)?,
             None => self.read_open(&mut state, request)?,
         };
         drop(state);
         // An in-sync follower reads what this process has just written.
-        read.unverified.take_if(|it| is_member && !it.0.is_unverified(it.1.offsets()));
-        let read = read.verified()?;
+        read.old_read.iter_mut().for_each(|old| old.is_critical = !is_member);
         // A follower outside the ISR may join with any fetch, so `has_more` keeps it checked on each one.
         Ok(PartitionRead { has_more: read.has_more || !is_member, ..read })
     }
 
-    fn read_throttled(
+    fn locate_throttled(
         &self,
         state: &mut State,
         request: ReadRequest,
         rate: Rate,
+        throttled_bytes: usize,
     ) -> Result<PartitionRead, PartitionError> {
-        let throttle = &self.host.throttles.leader;
-        if let Some(pause) = throttle.pause(rate) {
+        if let Some(pause) = self.host.throttles.leader.pause(rate) {
             let open = self.open_mut(state)?;
             let offsets = offsets(&mut *open.log.lock()?, open.high_watermark());
             let throttled = Some(Throttled::Paused(pause));
             return Ok(PartitionRead { throttled, ..PartitionRead::empty(offsets, None) });
         }
-        let max_bytes = request.max_bytes.min(rate.read_bytes_max());
+        let max_bytes = request.max_bytes.min(rate.response_bytes_max().saturating_sub(throttled_bytes));
         let read = self.read_open(state, ReadRequest { max_bytes, ..request })?;
-        throttle.charge(rate, read.slice.as_ref().map_or(0, LogSlice::len));
-        Ok(PartitionRead { throttled: Some(Throttled::Charged(rate)), ..read })
+        Ok(PartitionRead { throttled: Some(Throttled::Limited(rate)), ..read })
     }
 
     /// Checks for lagging followers. Call this several times per `replica.lag.time.max.ms`.

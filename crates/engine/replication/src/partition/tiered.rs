@@ -79,9 +79,13 @@ impl Partition {
             needs_aborted: request.isolation == FetchIsolation::TxnCommitted,
         };
         Ok(match remote.read(&this, remote_request)? {
-            Some(RemoteBatches { slice, aborted_transactions }) => {
-                PartitionRead { slice: Some(slice), aborted_transactions, ..read }
-            }
+            Some(RemoteBatches { slice, aborted_transactions }) => PartitionRead {
+                available_bytes: slice.len(),
+                slice: Some(slice),
+                aborted_transactions,
+                has_sparse_batches: true,
+                ..read
+            },
             None => read,
         })
     }

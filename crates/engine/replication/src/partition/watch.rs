@@ -200,11 +200,11 @@ impl Watchers {
         self.0.iter_mut().for_each(|watcher| watcher.notify(Notified::Noted));
     }
 
-    /// Wakes the watchers that wait for `offset`. Callback watchers are always notified, since they may read
-    /// at an offset other than the one they watch.
+    /// Wakes the watchers that may wait for `offset`, which includes consumers that skip empty batches to get there. Callback
+    /// watchers are always notified, since they may read at any offset.
     pub(crate) fn wake_at(&mut self, offset: Offset) {
         for watcher in &mut self.0 {
-            if watcher.offset == offset || watcher.watch.callback.is_some() {
+            if watcher.offset <= offset || watcher.watch.callback.is_some() {
                 watcher.notify(Notified::All);
             }
         }

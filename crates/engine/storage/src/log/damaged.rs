@@ -9,6 +9,7 @@ use crate::damage::Damage;
 use crate::extent::Extent;
 use crate::producer_replay::replay;
 use crate::segment::Segment;
+use crate::sparse_batches::SparseBatches;
 use crate::txn_index::AbortedTxn;
 
 /// The extent of a segment, to be read without the log's lock.
@@ -128,6 +129,11 @@ impl Log {
             new.has_no_copy = segment.damage.iter().any(|old| old.has_no_copy && old.from == new.from);
         }
         segment.damage = damage;
+    }
+
+    /// Records the sparse batches that the verification of a read has found.
+    pub(crate) fn add_sparse_batches(&mut self, base_offset: Offset, found: &SparseBatches) {
+        self.segment_mut(base_offset).into_iter().for_each(|segment| segment.sparse_batches.merge(found));
     }
 
     /// Seals the segment at `base_offset` if it is the active one. Returns all its damage and its aborted transactions.

@@ -11,6 +11,17 @@ use crate::reader::{LogRead, LogSlice};
 use crate::segment::Segment;
 use crate::txn_index::AbortedTxn;
 
+/// The limits of a read. See [`Log::read`].
+#[derive(Clone, Copy, Debug)]
+pub struct ReadBounds {
+    pub from: Offset,
+    /// The read ends with the first batch that holds or follows this offset.
+    pub last_wanted: Option<Offset>,
+    pub upper_bound: Offset,
+    pub max_bytes: usize,
+    pub min_one_batch: bool,
+}
+
 impl Log {
     /// Returns whole batches, starting with the one that holds `from`, that lie below `upper_bound` and total
     /// at most `max_bytes`. With `min_one_batch`, the first batch is returned even if it is larger. All
@@ -25,6 +36,15 @@ impl Log {
         max_bytes: usize,
         min_one_batch: bool,
     ) -> Result<LogRead, StorageError> {
+        self.read_within(ReadBounds { from, last_wanted: None, upper_bound, max_bytes, min_one_batch })
+    }
+
+    /// Like [`Self::read`], with all limits.
+    ///
+    /// # Errors
+    /// Same as [`Self::read`].
+    pub fn read_within(&self, bounds: ReadBounds) -> Result<LogRead, StorageError> {
+        let ReadBounds { from, upper_bound, min_one_batch, .. } = bounds;
         if from < self.log_start_offset || from > self.log_end_offset {
             return Err(StorageError::OffsetOutOfRange {
                 partition: self.partition.clone(),
@@ -34,7 +54,7 @@ impl Log {
             });
         }
         let upper_bound = upper_bound.min(self.log_end_offset);
-        let nothing = LogRead { slice: None, next_offset: from, available_bytes: 0, extent: None };
+        let nothing = LogRead::empty(from, 0);
         let Some(stored) = self.stored.as_ref().filter(|_| from < upper_bound) else { return Ok(nothing) };
         // Each slice keeps a file open, and one response can have thousands.
         if !min_one_batch && self.location.fs.file_cache().is_exhausted() {
@@ -77,11 +97,13 @@ impl Log {
             }
             // A compacted segment may have no batch at or after `from`.
             let Some((base_offset, start)) = start else { continue };
-            let mut read = reading.read(start, Bounds { from, upper_bound, max_bytes, min_one_batch })?;
+            let mut read = reading.read(start, ReadBounds { upper_bound, ..bounds })?;
+            let (offsets, readable) = (base_offset..read.next_offset, from..upper_bound);
+            read.has_sparse_batches = segment.sparse_batches.affect(&offsets, &readable);
             read.extent = read.slice.as_ref().map(|slice| {
                 let (whole, positions) = (self.extent_of(segment, end), start..start + slice.len() as u64);
                 let known_end = if positions.end == segment.size { whole.known_end } else { base_offset };
-                Extent { positions, offsets: base_offset..read.next_offset, known_end, ..whole }
+                Extent { positions, offsets, readable, known_end, ..whole }
             });
             return Ok(read);
         }
@@ -116,14 +138,6 @@ impl Log {
     }
 }
 
-#[derive(Clone, Copy)]
-struct Bounds {
-    from: Offset,
-    upper_bound: Offset,
-    max_bytes: usize,
-    min_one_batch: bool,
-}
-
 struct Reading<'a> {
     stored: &'a Stored,
     segment: &'a Segment,
@@ -148,7 +162,7 @@ impl Reading<'_> {
             .map(|found| (found.header.base_offset, found.position)))
     }
 
-    fn read(&self, start: u64, bounds: Bounds) -> Result<LogRead, StorageError> {
+    fn read(&self, start: u64, bounds: ReadBounds) -> Result<LogRead, StorageError> {
         let (mut end, mut next_offset) = (self.positions.end, self.end);
         if bounds.upper_bound < self.end {
             // The batch that holds the bound is excluded.
@@ -158,6 +172,12 @@ impl Reading<'_> {
         }
         let available_bytes =
             if bounds.upper_bound > self.end { usize::MAX } else { clamp::size(end.saturating_sub(start)) };
+        if let Some(last) = bounds.last_wanted.filter(|last| *last < next_offset)
+            && let Some((_, position)) = self.start(last.max(bounds.from))?
+            && position < end
+        {
+            (end, next_offset) = self.first_batch(position.max(start))?;
+        }
         let limit = start.saturating_add(bounds.max_bytes as u64);
         if end > limit {
             (end, next_offset) = self.cut(start, limit, bounds.from)?;
@@ -166,7 +186,7 @@ impl Reading<'_> {
             }
         }
         if end <= start {
-            return Ok(LogRead { slice: None, next_offset: bounds.from, available_bytes, extent: None });
+            return Ok(LogRead::empty(bounds.from, available_bytes));
         }
         if next_offset <= bounds.from {
             // A caller that continues at `next_offset` would never finish.
@@ -180,7 +200,7 @@ impl Reading<'_> {
             true => self.stored.active_slice(start, len)?,
             false => LogSlice::new(self.segment.file()?, start, len),
         };
-        Ok(LogRead { slice: Some(slice.appended(appended)), next_offset, available_bytes, extent: None })
+        Ok(LogRead { slice: Some(slice.appended(appended)), ..LogRead::empty(next_offset, available_bytes) })
     }
 
     /// Returns the position and offset of the last batch boundary at or before `limit`.

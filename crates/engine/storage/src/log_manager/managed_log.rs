@@ -21,6 +21,7 @@ use crate::fs::{File, serving};
 use crate::location::parse_file_name;
 use crate::log::retention::SEGMENTS_PER_STEP;
 use crate::log::{Log, PendingDeletion};
+use crate::offset_ranges::OffsetRanges;
 use crate::summary::Digest;
 use crate::wakeups;
 
@@ -54,8 +55,8 @@ pub struct ManagedLog {
     last_old_read: (AtomicI64, AtomicU32),
     /// The records below this offset were written by an earlier process, so anything may have happened to their files.
     inherited_end: Offset,
-    /// The latest run of those that a read has verified.
-    verified: Mutex<Range<Offset>>,
+    /// Those of them that a read has verified.
+    verified: Mutex<OffsetRanges>,
     /// See [`Self::is_condemned`].
     is_condemned: AtomicBool,
     this: Weak<Self>,
@@ -224,20 +225,14 @@ impl ManagedLog {
     /// Returns whether a read of these offsets must be verified, because they are older than this process and no read has done so.
     #[must_use]
     pub fn is_unverified(&self, offsets: &Range<Offset>) -> bool {
-        offsets.start < self.inherited_end && {
-            let verified = self.verified.lock();
-            offsets.start < verified.start || offsets.end.min(self.inherited_end) > verified.end
-        }
+        offsets.start < self.inherited_end
+            && !self.verified.lock().covers(&(offsets.start..offsets.end.min(self.inherited_end)))
     }
 
     pub(crate) fn mark_verified(&self, offsets: Range<Offset>) {
-        let mut verified = self.verified.lock();
-        let is_adjacent = offsets.start <= verified.end && verified.start <= offsets.end;
-        *verified = if is_adjacent {
-            verified.start.min(offsets.start)..verified.end.max(offsets.end)
-        } else {
-            offsets
-        };
+        if offsets.start < self.inherited_end {
+            self.verified.lock().insert_or_evict(offsets);
+        }
     }
 
     /// Returns whether the log is to be discarded and copied again, as soon as its replica cannot be elected. See [`super::LogManager::condemn`].

@@ -22,6 +22,16 @@ const UNREADABLE: u8 = 0xa5;
 
 /// Returns the damaged ranges. The result is incomplete if `pace` stops the scan.
 pub(super) fn verify(file: &dyn File, extent: &Extent, pace: Option<&dyn Pace>) -> io::Result<Vec<Damage>> {
+    verify_each(file, extent, pace, &mut |_| {})
+}
+
+/// Like [`verify`], and calls `visit` with the header of each intact batch.
+pub(super) fn verify_each(
+    file: &dyn File,
+    extent: &Extent,
+    pace: Option<&dyn Pace>,
+    visit: &mut dyn FnMut(&BatchHeader),
+) -> io::Result<Vec<Damage>> {
     let Extent { segment, positions, offsets, gaps_below, known_end, .. } = extent.clone();
     let window_bytes = (positions.end - positions.start).min(WINDOW_BYTES_MAX as u64) as usize;
     let buffer = vec![0; window_bytes.next_multiple_of(BLOCK_BYTES) + 3 * BLOCK_BYTES];
@@ -30,6 +40,7 @@ pub(super) fn verify(file: &dyn File, extent: &Extent, pace: Option<&dyn Pace>) 
     while position < positions.end && next < offsets.end && !pace.is_some_and(Pace::is_stopping) {
         match scan.check(position, next, epoch)? {
             Ok(header) => {
+                visit(&header);
                 if header.base_offset > next.max(gaps_below) {
                     found.push(Damage::missing(segment, next..header.base_offset, position));
                 }
@@ -176,7 +187,9 @@ impl Scan<'_> {
         let wanted_end = (position + wanted as u64).min(self.extent.positions.end);
         if position < self.window.start || wanted_end > self.window.end {
             let start = position - position % BLOCK_BYTES as u64;
-            let read = read_around_errors(self.file, aligned, start)?;
+            let left = self.extent.positions.end.saturating_sub(start).min(len as u64) as usize;
+            let read =
+                read_around_errors(self.file, &mut aligned[..left.next_multiple_of(BLOCK_BYTES)], start)?;
             self.pace.inspect(|pace| pace.did_io(read as u64));
             self.window = start..start + read as u64;
         }

@@ -1,12 +1,13 @@
-//! Reads one partition for a fetch, and builds its part of the response.
+//! Locates one partition's records for a fetch, and builds its part of the response.
 
 use bytes::Bytes;
 use model::{BrokerEpoch, BrokerId, ErrorCode, LeaderEpoch, Millis, Offset, clamp};
 use protocol::messages::fetch::{AbortedTransaction, EpochEndOffset, LeaderIdAndEpoch, PartitionData};
 use protocol::{Records, UnknownTags};
-use replication::{FetchIsolation, Partition, PartitionError, PartitionRead, ReadRequest, ReplicaState};
+use replication::{
+    ConsumerView, FetchIsolation, Partition, PartitionError, PartitionRead, ReadRequest, ReplicaState,
+};
 use storage::AbortedTxn;
-use storage::log::LogSlice;
 
 use crate::fetch_session::{FetchOutcome, FetchParams};
 
@@ -18,6 +19,18 @@ pub(super) struct Limits {
     pub(super) replica: Option<(BrokerId, BrokerEpoch)>,
     /// Whether the reader is a consumer that can fetch from followers.
     pub(super) may_follow: bool,
+    /// `None` for a reader that gets the batches as they are stored.
+    pub(super) view: Option<ConsumerView>,
+}
+
+/// The space that earlier partitions have left in a response.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Room {
+    pub(super) bytes: usize,
+    /// Whether the response has no records yet.
+    pub(super) is_first: bool,
+    /// Bytes that the response already has for throttled replicas.
+    pub(super) throttled_bytes: usize,
 }
 
 pub(super) enum ReadOutcome {
@@ -25,32 +38,37 @@ pub(super) enum ReadOutcome {
     Failed { error: ErrorCode, leader: LeaderIdAndEpoch, log_start_offset: Offset },
 }
 
-pub(super) fn read_one(
+pub(super) fn locate_one(
     partition: &Partition,
     params: FetchParams,
-    (left, is_first): (usize, bool),
+    room: Room,
     limits: Limits,
     now: Millis,
 ) -> ReadOutcome {
     let request = ReadRequest {
         offset: params.fetch_offset,
-        max_bytes: clamp::limit(params.max_bytes).min(left),
-        min_one_batch: is_first,
+        last_wanted: None,
+        max_bytes: clamp::limit(params.max_bytes).min(room.bytes),
+        min_one_batch: room.is_first,
         isolation: limits.isolation,
         current_leader_epoch: epoch(params.current_leader_epoch),
         last_fetched_epoch: epoch(params.last_fetched_epoch),
     };
-    let read = match limits.replica {
-        None if limits.may_follow => partition.read_local(request, now),
-        None => partition.read(request, now),
-        Some((id, broker_epoch)) => {
+    let locate = |request| match limits.may_follow {
+        true => partition.locate_local(request, now),
+        false => partition.locate(request, now),
+    };
+    let read = match (limits.replica, limits.view) {
+        (None, Some(view)) => view.locate(request, locate),
+        (None, None) => locate(request),
+        (Some((id, broker_epoch)), _) => {
             let replica = ReplicaState {
                 id,
                 broker_epoch,
                 log_start_offset: params.log_start_offset,
                 durable_end: params.durable_end,
             };
-            partition.read_for_replica(replica, request, now)
+            partition.locate_for_replica(replica, request, room.throttled_bytes, now)
         }
     };
     match read {
@@ -107,11 +125,13 @@ impl ReadOutcome {
         }
     }
 
-    pub(super) fn into_data(
-        self,
+    /// Builds the partition's entry, with a place for `bytes` of records.
+    pub(super) fn to_data(
+        &self,
         partition_index: i32,
         isolation: FetchIsolation,
-    ) -> (PartitionData, Option<LogSlice>) {
+        bytes: usize,
+    ) -> PartitionData {
         let read = match self {
             Self::Read(read) => read,
             Self::Failed { error, leader, log_start_offset } => {
@@ -122,18 +142,17 @@ impl ReadOutcome {
                         | ErrorCode::UnknownTopicId
                         | ErrorCode::UnknownServerError
                 );
-                let data = PartitionData {
+                return PartitionData {
                     partition_index,
                     error_code: error.code(),
                     high_watermark: -1,
                     log_start_offset: log_start_offset.0,
-                    current_leader: leader,
+                    current_leader: leader.clone(),
                     // As in Kafka: null if the log was accessed, empty if it was not.
                     aborted_transactions: was_not_requested.then(Vec::new),
                     records: Records::Bytes(Bytes::new()),
                     ..PartitionData::default()
                 };
-                return (data, None);
             }
         };
         let diverging_epoch = read.diverging_epoch.map(|(epoch, end_offset)| EpochEndOffset {
@@ -141,7 +160,7 @@ impl ReadOutcome {
             end_offset: end_offset.0,
             unknown_tags: UnknownTags::default(),
         });
-        let data = PartitionData {
+        PartitionData {
             partition_index,
             high_watermark: read.high_watermark.0,
             last_stable_offset: read.last_stable_offset.0,
@@ -151,13 +170,9 @@ impl ReadOutcome {
             // Null for readers that also see aborted records.
             aborted_transactions: (isolation == FetchIsolation::TxnCommitted)
                 .then(|| read.aborted_transactions.iter().map(aborted_transaction).collect()),
-            records: match &read.slice {
-                Some(slice) => Records::Elsewhere(slice.len()),
-                None => Records::Bytes(Bytes::new()),
-            },
+            records: if bytes > 0 { Records::Elsewhere(bytes) } else { Records::Bytes(Bytes::new()) },
             ..PartitionData::default()
-        };
-        (data, read.slice)
+        }
     }
 }
 

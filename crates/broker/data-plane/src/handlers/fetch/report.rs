@@ -13,7 +13,7 @@ use replication::FetchIsolation;
 use security::acl::{CLUSTER_NAME, ResourceType};
 use storage::fs::serving::{lock, try_nonblocking};
 
-use super::read::{Limits, read_one};
+use super::read::{Limits, Room, locate_one};
 use super::replica;
 use crate::Context;
 use crate::fetch_session::FetchKey;
@@ -29,7 +29,8 @@ pub(super) fn handle(context: &Context, request: &FetchRequest, entries: &[((Uui
     if !session.is_last_follower_fetch(request.session_epoch) {
         return no_response;
     }
-    let limits = Limits { max_bytes: 0, isolation: FetchIsolation::LogEnd, replica, may_follow: false };
+    let limits =
+        Limits { max_bytes: 0, isolation: FetchIsolation::LogEnd, replica, may_follow: false, view: None };
     let now = clock::now();
     for &((topic_id, partition), durable_end) in entries {
         let key = FetchKey { topic_id, topic: Default::default(), partition };
@@ -37,7 +38,9 @@ pub(super) fn handle(context: &Context, request: &FetchRequest, entries: &[((Uui
         requested.params.durable_end = durable_end;
         // The fetch's next check of the partition repeats this, and reports any error.
         if let Some(watching) = &requested.watching {
-            try_nonblocking(|| read_one(watching.partition(), requested.params, (0, false), limits, now));
+            try_nonblocking(|| {
+                locate_one(watching.partition(), requested.params, Room::default(), limits, now)
+            });
         }
     }
     no_response

@@ -1,11 +1,10 @@
-//! Checks those partitions of a fetch request that may have changed.
+//! Locates the records of those partitions of a fetch request that may have changed. The results can be discarded at no cost.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use model::{ErrorCode, clamp};
 use node::clock;
-use replication::throttle::Throttle;
 use replication::{Partition, PartitionRead, ReplicaManager, Throttled, Topic, Watching};
 use security::acl::{CLUSTER_NAME, ResourceType};
 use storage::fs::serving::{lock, try_nonblocking};
@@ -13,7 +12,7 @@ use storage::log::LogSlice;
 use timebase::Now;
 
 use super::Fetch;
-use super::read::{ReadOutcome, read_one};
+use super::read::{ReadOutcome, Room, locate_one};
 use crate::fetch_session::{FetchKey, SessionPartition, Urgency};
 
 /// The results collected so far. A partition that has not changed keeps its result while the request waits.
@@ -25,6 +24,8 @@ pub(super) struct ScanResults {
     pub(super) bytes: usize,
     /// The part of `bytes` that came from remote storage.
     pub(super) remote_bytes: usize,
+    /// The part of `bytes` that is for throttled replicas.
+    throttled_bytes: usize,
     /// Bytes that count towards the request's minimum. One partition can count `usize::MAX`.
     pub(super) counted_bytes: u128,
     /// Number of partitions whose records are being fetched from remote storage.
@@ -41,12 +42,23 @@ pub(super) struct PartitionResult {
     pub(super) slot: u32,
     pub(super) partition: Option<Arc<Partition>>,
     pub(super) found: ReadOutcome,
+    /// The pieces that are sent in place of the located slice, if that has batches which a consumer must not get.
+    pub(super) parts: Option<Vec<LogSlice>>,
     counted_bytes: usize,
 }
 
 impl ScanResults {
     pub(super) fn results(&self) -> impl Iterator<Item = &PartitionResult> {
         self.partition_results.iter().flatten()
+    }
+
+    pub(super) fn results_mut(&mut self) -> impl Iterator<Item = &mut PartitionResult> {
+        self.partition_results.iter_mut().flatten()
+    }
+
+    fn room(&self, max_bytes: usize) -> Room {
+        let Self { bytes, throttled_bytes, .. } = *self;
+        Room { bytes: max_bytes.saturating_sub(bytes), is_first: bytes == 0, throttled_bytes }
     }
 
     fn reads(&self) -> impl Iterator<Item = &PartitionRead> {
@@ -57,7 +69,7 @@ impl ScanResults {
     pub(super) fn throttle_pause(&self) -> Option<Duration> {
         let pause = |read: &PartitionRead| match read.throttled? {
             Throttled::Paused(pause) => Some(pause),
-            Throttled::Charged(_) => None,
+            Throttled::Limited(_) => None,
         };
         self.reads().filter_map(pause).min()
     }
@@ -66,7 +78,9 @@ impl ScanResults {
     fn add(&mut self, result: PartitionResult, index: Option<usize>) -> usize {
         self.counted_bytes += result.counted_bytes as u128;
         if let Some(read) = result.read() {
-            self.bytes += read.slice.as_ref().map_or(0, LogSlice::len);
+            let len = result.bytes();
+            self.bytes += len;
+            self.throttled_bytes += if read.throttled.is_some() { len } else { 0 };
             self.remote_reads_awaited += usize::from(read.is_remote && read.slice.is_none());
             // Remote records are cached only briefly, so do not wait for other records. Kafka does the same.
             self.is_urgent |= read.is_remote && read.slice.is_some();
@@ -84,18 +98,16 @@ impl ScanResults {
         self.partition_results.get_mut(index)?.take_if(|result| result.slot == slot)
     }
 
-    /// Takes back the result of a partition that is checked again, and returns its index. `throttle` gets back what it charged.
-    fn discard(&mut self, slot: u32, index: usize, throttle: &Throttle) -> Option<usize> {
+    /// Takes back the result of a partition that is checked again, and returns its index.
+    fn discard(&mut self, slot: u32, index: usize) -> Option<usize> {
         let result = self.take(slot, index)?;
         self.counted_bytes -= result.counted_bytes as u128;
         if let Some(read) = result.read() {
-            let len = read.slice.as_ref().map_or(0, LogSlice::len);
+            let len = result.bytes();
             self.bytes -= len;
             self.remote_bytes -= if read.is_remote { len } else { 0 };
             self.remote_reads_awaited -= usize::from(read.is_remote && read.slice.is_none());
-            if let Some(Throttled::Charged(rate)) = read.throttled {
-                throttle.refund(rate, len);
-            }
+            self.throttled_bytes -= if read.throttled.is_some() { len } else { 0 };
         }
         Some(index)
     }
@@ -106,12 +118,25 @@ impl ScanResults {
 }
 
 impl PartitionResult {
-    fn new(slot: u32, partition: Option<Arc<Partition>>, found: ReadOutcome, max_bytes: usize) -> Self {
-        let result = Self { slot, partition, found, counted_bytes: 0 };
+    pub(super) fn new(
+        slot: u32,
+        partition: Option<Arc<Partition>>,
+        found: ReadOutcome,
+        max_bytes: usize,
+    ) -> Self {
+        let result = Self { slot, partition, found, parts: None, counted_bytes: 0 };
         Self { counted_bytes: result.read().map_or(0, |read| read.counted_bytes(max_bytes)), ..result }
     }
 
-    fn read(&self) -> Option<&PartitionRead> {
+    /// Returns the size of the records.
+    pub(super) fn bytes(&self) -> usize {
+        match &self.parts {
+            Some(parts) => parts.iter().map(LogSlice::len).sum(),
+            None => self.read().and_then(|read| read.slice.as_ref()).map_or(0, LogSlice::len),
+        }
+    }
+
+    pub(super) fn read(&self) -> Option<&PartitionRead> {
         match &self.found {
             ReadOutcome::Read(read) => Some(read),
             ReadOutcome::Failed { .. } => None,
@@ -168,8 +193,7 @@ impl Fetch {
                 continue;
             }
             let Some(requested) = partitions.get_mut(slot) else { continue };
-            let throttle = &self.context.node.replicas.host().throttles.leader;
-            let index = self.round.discard(slot, requested.result_index, throttle);
+            let index = self.round.discard(slot, requested.result_index);
             let partition =
                 find(&self.context.node.replicas, &requested.key, self.uses_topic_ids(), &mut last_topic);
             let partition = self.authorized(&requested.key, partition);
@@ -181,16 +205,10 @@ impl Fetch {
                         watching.arm(requested.params.fetch_offset, self.limits.isolation);
                         requested.watching = Some(watching);
                     }
-                    let left = self.limits.max_bytes.saturating_sub(self.round.bytes);
+                    let room = self.round.room(self.limits.max_bytes);
                     let read = || match self.redirect(partition, requested.params.fetch_offset) {
                         Some(read) => ReadOutcome::Read(read),
-                        None => read_one(
-                            partition,
-                            requested.params,
-                            (left, self.round.bytes == 0),
-                            self.limits,
-                            now,
-                        ),
+                        None => locate_one(partition, requested.params, room, self.limits, now),
                     };
                     let Some(found) = try_nonblocking(read) else {
                         partitions.mark(slot);

@@ -91,7 +91,7 @@ impl GroupPartition {
         let Ok(Some(range)) = self.next_read(now, requested.acquire_options.records_max) else {
             return Some(0);
         };
-        let read = try_nonblocking(|| self.read_log(self.request(range.start, requested)))?;
+        let read = try_nonblocking(|| self.locate(self.request(range.start, requested)))?;
         match read {
             // Records from remote storage are cached only briefly.
             Ok(PartitionRead { is_remote: true, slice: Some(_), .. }) => None,
@@ -110,6 +110,7 @@ impl GroupPartition {
     fn request(&self, offset: Offset, requested: &AcquireRequest<'_>) -> ReadRequest {
         ReadRequest {
             offset,
+            last_wanted: None,
             max_bytes: requested.bytes_max,
             min_one_batch: requested.needs_one_batch,
             isolation: self.group.settings().isolation,
@@ -118,16 +119,16 @@ impl GroupPartition {
         }
     }
 
-    /// Reads the log. If the records are still being fetched from remote storage, the queue is notified when
+    /// Locates records. If they are still being fetched from remote storage, the queue is notified when
     /// they arrive.
-    fn read_log(&self, request: ReadRequest) -> Result<PartitionRead, PartitionError> {
-        let read = self.partition.read(request, clock::now())?;
+    fn locate(&self, request: ReadRequest) -> Result<PartitionRead, PartitionError> {
+        let read = self.partition.locate(request, clock::now())?;
         if !read.is_remote || read.slice.is_some() {
             return Ok(read);
         }
         self.watching.arm(request.offset, request.isolation);
         // They may have arrived before the watch was armed.
-        self.partition.read(request, clock::now())
+        self.partition.locate(request, clock::now())
     }
 
     /// Reads and scans the batches in `range`. Returns `None` if there are none yet.
@@ -136,7 +137,9 @@ impl GroupPartition {
         range: &Range<Offset>,
         requested: &AcquireRequest<'_>,
     ) -> Result<io::Result<Option<ScannedBatches>>, PartitionError> {
-        let read = self.read_log(self.request(range.start, requested))?;
+        let last_wanted = Some(Offset(range.end.0 - 1));
+        let mut read = self.locate(ReadRequest { last_wanted, ..self.request(range.start, requested) })?;
+        read.verify()?;
         let settings = self.group.settings();
         let keys_from = settings.partition.is_ordered_by_key.then(|| match &*serving::lock(&self.state) {
             State::Open(open) => open.core.first_unknown_key(),

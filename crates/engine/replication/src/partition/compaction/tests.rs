@@ -134,7 +134,7 @@ impl Replica {
             last_fetched_epoch: position.last_fetched_epoch,
             ..ReadRequest::by_leader(position.offset, 1)
         };
-        let read = leader.partition.read_for_replica(replica, request, NOW).unwrap();
+        let read = leader.partition.locate_for_replica(replica, request, 0, NOW).unwrap();
         if let Some(diverging) = read.diverging_epoch {
             self.partition.truncate_as_follower(EPOCH, diverging, NOW).unwrap();
             return true;

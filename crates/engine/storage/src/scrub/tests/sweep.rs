@@ -164,7 +164,7 @@ fn view(log: &ManagedLog) -> Result<View, StorageError> {
     let read = |offset| {
         let read = log.lock().unwrap().read(offset, Offset(i64::MAX), 300, true)?;
         let (slice, mut bytes) = (read.slice.unwrap(), Vec::new());
-        read.extent.map_or(Ok(()), |extent| check_read(log, &slice, &extent))?;
+        read.extent.map_or(Ok(()), |extent| check_read(log, &slice, &extent).map(drop))?;
         slice.read_to(&mut bytes).unwrap();
         bytes.truncate(header(&bytes).size());
         let end = header(&bytes).next_offset();

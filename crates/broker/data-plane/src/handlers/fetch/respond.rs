@@ -1,0 +1,211 @@
+//! Turns located records into a response. Every cost and effect of sending them is here:
+//!
+//! ```text
+//! charge the quota ── exceeded ──▶ a response without records; nothing else changes
+//!   └─▶ verify, and drop empty batches ─▶ metrics and throttle ─▶ the session's turns and offsets ─▶ encode
+//! ```
+
+use std::time::Duration;
+
+use network::response::Response;
+use node::clock;
+use node::responses::endpoints;
+use protocol::messages::fetch::{FetchResponse, FetchableTopicResponse, NodeEndpoint, PartitionData};
+use protocol::{UnknownTags, tags};
+use replication::{ConsumerView, Throttled};
+use storage::fs::serving::try_nonblocking;
+
+use super::Fetch;
+use super::read::ReadOutcome;
+use super::scan::PartitionResult;
+use crate::Context;
+use crate::fetch_session::{FetchKey, SessionPartition};
+
+/// Limit on the pieces that dropping empty batches adds to a response. Once it is reached, a partition adds at most a few.
+const PARTS_MAX: usize = 1024;
+
+/// The result of charging a consumer's quota.
+#[derive(Clone, Copy, Default)]
+pub(super) struct QuotaCharge {
+    throttle_time: Duration,
+    withholds_records: bool,
+}
+
+impl Fetch {
+    /// Charges the quota, and prepares the records that it admits. Returns false if that would block this thread on the disk; the next
+    /// call continues.
+    pub(super) fn try_prepare(&mut self) -> bool {
+        let charge = *self.quota_charge.get_or_insert_with(|| {
+            if self.limits.replica.is_some() {
+                return QuotaCharge::default();
+            }
+            let (throttle_time, withholds_records) = self.context.charge_fetch(self.round.bytes);
+            QuotaCharge { throttle_time, withholds_records }
+        });
+        let mut parts_left = PARTS_MAX;
+        charge.withholds_records
+            || self.round.results_mut().all(|result| {
+                let is_prepared = result.try_prepare(self.limits.view, parts_left).is_some();
+                parts_left = parts_left.saturating_sub(result.parts.as_ref().map_or(0, Vec::len));
+                is_prepared
+            })
+    }
+
+    /// Builds the response after [`Self::try_prepare`] has succeeded. Returns `None` if it cannot be encoded.
+    pub(super) fn respond(mut self) -> Option<Response> {
+        let QuotaCharge { throttle_time, withholds_records } = self.quota_charge.unwrap_or_default();
+        if withholds_records {
+            return self.respond_without_records(throttle_time);
+        }
+        self.count();
+        let mut session = self.session.session.lock();
+        for result in self.round.results().filter(|it| it.read().is_none_or(|read| read.slice.is_some())) {
+            session.partitions.end_turn(result.slot);
+        }
+        let (mut slices, mut responses, mut now) = (Vec::new(), Vec::new(), None);
+        let mut add = |partition: &mut SessionPartition, result: PartitionResult| {
+            if partition.record_for_response(&result.found.outcome()) || self.session.is_full {
+                let data =
+                    result.found.to_data(partition.key.partition, self.limits.isolation, result.bytes());
+                push(&mut responses, &partition.key, data);
+                match (result.parts, result.found) {
+                    (Some(parts), _) => slices.extend(parts),
+                    (None, ReadOutcome::Read(read)) => {
+                        slices.extend(read.slice.map(|it| it.seen_at(*now.get_or_insert_with(clock::now))));
+                    }
+                    (None, ReadOutcome::Failed { .. }) => {}
+                }
+            }
+        };
+        if self.session.is_full {
+            session.partitions.visit_listed(|slot, partition| {
+                let unchanged =
+                    || PartitionResult::new(slot, None, ReadOutcome::Read(partition.unchanged()), 0);
+                let result = self.round.take(slot, partition.result_index).unwrap_or_else(unchanged);
+                add(partition, result);
+            });
+        } else {
+            for result in self.round.take_all() {
+                if let Some(partition) = session.partitions.get_mut(result.slot) {
+                    add(partition, result);
+                }
+            }
+        }
+        drop(session);
+        let mut response =
+            FetchResponse { session_id: self.session.session_id, responses, ..Default::default() };
+        if self.takes_reports {
+            response.unknown_tags.mark(tags::DURABLE_ENDS);
+        }
+        if self.context.api_version >= 16 {
+            fill_endpoints(&self.context, &mut response);
+        } else {
+            clear_leaders(&mut response);
+        }
+        self.context.encode_and_charge(&response, slices, &|_| throttle_time)
+    }
+
+    /// Adds the response to the metrics and, for a follower, to the replication throttle.
+    fn count(&self) {
+        if self.limits.replica.is_some() {
+            for partition_result in self.round.results() {
+                if let (Some(partition), ReadOutcome::Read(read)) =
+                    (&partition_result.partition, &partition_result.found)
+                {
+                    let bytes = partition_result.bytes();
+                    partition.counters.replication_bytes_out.add(bytes as u64);
+                    if let Some(Throttled::Limited(rate)) = read.throttled {
+                        self.context.node.replicas.host().throttles.leader.charge(rate, bytes);
+                    }
+                }
+            }
+            return;
+        }
+        let latency = self.context.stamp.received.elapsed().saturating_sub(self.polled);
+        self.context.node.metrics.fetch_latency.here().record(latency);
+        for partition_result in self.round.results() {
+            let Some(partition) = &partition_result.partition else {
+                self.context.node.metrics.unknown_partitions.fetch.add(1);
+                continue;
+            };
+            let counters = &partition.counters;
+            counters.fetch_requests.add(1);
+            counters.fetch_us.add_micros(latency);
+            match &partition_result.found {
+                ReadOutcome::Read(read) => {
+                    counters.messages_out.add(read.offset_count);
+                    counters.bytes_out.add(partition_result.bytes() as u64);
+                }
+                ReadOutcome::Failed { .. } => counters.failed_fetch_requests.add(1),
+            }
+        }
+    }
+
+    /// Responds with only a throttle time. The session is left unchanged, so the next request finds the same
+    /// records.
+    fn respond_without_records(self, wait: Duration) -> Option<Response> {
+        self.session.session.lock().partitions.discard_unsent();
+        let session_id = if self.session.is_full {
+            // Close the new session: the reader starts over and never learns its id.
+            self.context.service.fetch_sessions.close(self.session.session_id);
+            0
+        } else {
+            self.session.session_id
+        };
+        let response = FetchResponse { session_id, ..FetchResponse::default() };
+        self.context.encode_and_charge(&response, Vec::new(), &|_| wait)
+    }
+}
+
+impl PartitionResult {
+    /// Verifies the records and selects the parts to send. Returns `None` if that would block this thread.
+    fn try_prepare(&mut self, view: Option<ConsumerView>, parts_max: usize) -> Option<()> {
+        if let ReadOutcome::Read(read) = &mut self.found
+            && read.slice.is_some()
+            && self.parts.is_none()
+        {
+            match try_nonblocking(|| read.verify().map(|()| view?.parts(read, parts_max)))? {
+                Ok(parts) => self.parts = parts,
+                Err(error) => self.found = ReadOutcome::failed(error.error_code()),
+            }
+        }
+        Some(())
+    }
+}
+
+/// Adds a partition to the response, reusing the last topic entry if it matches, as it usually does.
+pub(super) fn push(responses: &mut Vec<FetchableTopicResponse>, key: &FetchKey, data: PartitionData) {
+    let is_same =
+        |topic: &FetchableTopicResponse| topic.topic_id == key.topic_id && *topic.topic == *key.topic;
+    if let Some(topic) = responses.last_mut().filter(|topic| is_same(topic)) {
+        topic.partitions.push(data);
+        return;
+    }
+    responses.push(FetchableTopicResponse {
+        topic: (&*key.topic).into(),
+        topic_id: key.topic_id,
+        partitions: vec![data],
+        unknown_tags: UnknownTags::default(),
+    });
+}
+
+fn clear_leaders(response: &mut FetchResponse) {
+    for partition in response.responses.iter_mut().flat_map(|topic| &mut topic.partitions) {
+        partition.current_leader = Default::default();
+    }
+}
+
+fn fill_endpoints(context: &Context, response: &mut FetchResponse) {
+    let partitions = response.responses.iter().flat_map(|topic| &topic.partitions);
+    let leaders = partitions.map(|partition| partition.current_leader.leader_id);
+    let endpoints = endpoints::leader_addresses(context, leaders).into_iter();
+    response.node_endpoints = endpoints
+        .map(|leader| NodeEndpoint {
+            node_id: leader.node_id,
+            host: leader.host,
+            port: leader.port,
+            rack: leader.rack,
+            unknown_tags: UnknownTags::default(),
+        })
+        .collect();
+}
