@@ -61,7 +61,7 @@ impl fmt::Debug for Node {
     }
 }
 
-/// Upper bound for `full_scan_interval_ms`, so that consumers learn of deletions by retention within this time.
+/// Upper bound for `full_scan_interval_ms`, so that the consumers of a follower learn of deletions within this time.
 const FULL_SCAN_INTERVAL_MS_MAX: u64 = 5_000;
 
 /// Settings that every request reads, resolved once at startup.

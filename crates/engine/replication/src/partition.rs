@@ -532,6 +532,10 @@ impl LogListener for Partition {
         self.note_flushed(&mut self.lock());
     }
 
+    fn log_start_moved(&self) {
+        self.lock().waiters.watchers.log_start_moved();
+    }
+
     fn failed(&self, _: &io::Error) {
         self.close(Closed::Offline);
     }

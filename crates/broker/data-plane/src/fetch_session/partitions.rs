@@ -329,6 +329,11 @@ impl SessionPartition {
         PartitionRead::empty(offsets, None)
     }
 
+    /// Returns whether records were deleted since the last response.
+    pub(crate) fn has_log_start_moved(&self, outcome: &FetchOutcome) -> bool {
+        self.log_start_offset != Offset::NONE && self.log_start_offset < outcome.log_start_offset
+    }
+
     /// Returns whether the partition belongs in an incremental response, and records the offsets as sent.
     pub(crate) fn record_for_response(&mut self, outcome: &FetchOutcome) -> bool {
         let has_changed = self.high_watermark != outcome.high_watermark

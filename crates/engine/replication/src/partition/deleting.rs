@@ -2,7 +2,7 @@
 //! fetches.
 //!
 //! ```text
-//! log start raised here ─▶ sent in each follower's next fetch response ─▶ each reports its log start ─▶ low watermark
+//! log start raised here ─▶ each follower's fetch is answered at once ─▶ each reports its log start ─▶ low watermark
 //! ```
 //!
 //! Until the low watermark has caught up, a follower that becomes leader would bring the records back. So would a power
@@ -62,7 +62,7 @@ impl Partition {
         }
         let start = log.delete_records_before(before).map_err(|error| failed(&open.log, error))?;
         drop(log);
-        state.waiters.watchers.note();
+        state.waiters.watchers.log_start_moved();
         Ok(start)
     }
 

@@ -117,23 +117,16 @@ impl Partition {
             self.note_in_checkpoints(state)?;
             return self.append_as_follower(leader_epoch, records, leader, now);
         }
-        if !records.is_empty()
-            && let Err(error) = log.append_as_follower(records, now)
-        {
-            // Deleting what the leader has deleted may be the only way to free space for the append.
-            let start = leader.log_start_offset.min(log.log_end_offset());
-            if error.is_full_disk() && start > log.earliest_offset() {
-                log.delete_records_before(start).map_err(|error| failed(&open.log, error))?;
-            }
-            return Err(failed(&open.log, error));
-        }
-        let end = log.log_end_offset();
-        self.counters.missing.store((leader.high_watermark.0 - end.0).max(0), Ordering::Relaxed);
-        // Follow the leader's log start offset, up to this log's end.
+        // Deleting comes first. It may be the only way to free space, and new records must not join a segment that is then all deleted.
         if leader.log_start_offset > log.earliest_offset() {
             let start = leader.log_start_offset.min(end);
             log.delete_records_before(start).map_err(|error| failed(&open.log, error))?;
         }
+        if !records.is_empty() {
+            log.append_as_follower(records, now).map_err(|error| failed(&open.log, error))?;
+        }
+        let end = log.log_end_offset();
+        self.counters.missing.store((leader.high_watermark.0 - end.0).max(0), Ordering::Relaxed);
         drop(log);
         let to_flush = self.advance(&mut state, leader.high_watermark, end);
         Ok(to_flush)

@@ -200,6 +200,12 @@ impl Watchers {
         self.0.iter_mut().for_each(|watcher| watcher.notify(Notified::Noted));
     }
 
+    /// Wakes the followers, because one that is elected without the new log start offset serves the deleted records again.
+    pub(crate) fn log_start_moved(&mut self) {
+        self.moved(FetchIsolation::LogEnd, Offset(i64::MAX));
+        self.note();
+    }
+
     /// Wakes the watchers that may wait for `offset`, which includes consumers that skip empty batches to get there. Callback
     /// watchers are always notified, since they may read at any offset.
     pub(crate) fn wake_at(&mut self, offset: Offset) {

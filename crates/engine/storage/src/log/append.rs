@@ -390,6 +390,7 @@ impl Log {
     /// exceed the range of the indexes.
     fn must_roll(&mut self, headers: &[BatchHeader], bytes: u64, now: Millis) -> Result<bool, StorageError> {
         let (config, jitter) = (&self.config, self.roll_jitter_ms());
+        let is_deleted = self.is_active_segment_deleted();
         let Some(stored) = &mut self.stored else { return Ok(false) };
         let Some(last) = headers.last() else { return Ok(false) };
         let active = stored.active_mut();
@@ -397,8 +398,8 @@ impl Log {
         if span > i64::from(i32::MAX) || active.size + bytes > clamp::unsigned(config.segment_bytes) {
             return Ok(active.size > 0 || span > i64::from(i32::MAX));
         }
-        if active.size == 0 {
-            return Ok(false);
+        if active.size == 0 || is_deleted {
+            return Ok(is_deleted);
         }
         let max_timestamp = headers.iter().map(|header| header.max_timestamp).max().unwrap_or(-1);
         let age = match active.first_timestamp()? {

@@ -5,7 +5,7 @@
 //! ```
 //!
 //! Whole segments are deleted, oldest first, as long as each exceeds a limit and ends at or below the high
-//! watermark. If that includes the active segment, an empty one is rolled at the log's end. An open
+//! watermark. An active segment with only deleted records is rolled by the next append or check, on every replica. An open
 //! transaction does not protect a segment; its remainder is treated as beginning at the log start offset.
 
 use std::path::PathBuf;
@@ -100,10 +100,23 @@ impl Log {
         high_watermark: Offset,
         now: Millis,
     ) -> Result<Expired, StorageError> {
-        let local = self.enforce_local_retention(high_watermark, now)?;
-        if !self.config.cleanup_policy.delete {
-            return Ok(local);
+        let mut expired = self.enforce_local_retention(high_watermark, now)?;
+        if is_leader && self.config.cleanup_policy.delete {
+            expired.add(self.delete_expired(high_watermark, now)?);
         }
+        if self.is_active_segment_deleted() {
+            self.roll(self.log_end_offset, now)?;
+        }
+        Ok(expired)
+    }
+
+    /// Returns whether the active segment has batches, and all are deleted. Only a sealed segment can be removed.
+    pub(super) fn is_active_segment_deleted(&self) -> bool {
+        self.log_start_offset == self.log_end_offset
+            && self.stored.as_ref().is_some_and(|stored| stored.active().size > 0)
+    }
+
+    fn delete_expired(&mut self, high_watermark: Offset, now: Millis) -> Result<Expired, StorageError> {
         // Earlier records exist only in remote storage and may have newer timestamps, so time-based retention
         // is left to the code that tracks them.
         let has_earlier = self.earliest_offset() < self.log_start_offset;
@@ -112,7 +125,7 @@ impl Log {
         let limits = Limits {
             ms: retention_ms,
             bytes: retention_bytes,
-            up_to: if is_leader { Offset(i64::MAX) } else { self.earliest_offset() },
+            up_to: Offset(i64::MAX),
             counts_from_append: false,
         };
         let (mut expired, mut new_start) = self.expired(limits, high_watermark, now)?;
@@ -123,11 +136,7 @@ impl Log {
             (expired, new_start) = self.expired(Limits { up_to, ..limits }, high_watermark, now)?;
         }
         if expired.segments() == 0 {
-            return Ok(local);
-        }
-        let active = self.stored.as_ref().map(|stored| stored.active().base_offset);
-        if active < Some(new_start) && new_start == self.log_end_offset {
-            self.roll(new_start, now)?;
+            return Ok(expired);
         }
         self.delete_records_before(new_start)?;
         tracing::info!(
@@ -138,7 +147,6 @@ impl Log {
             bytes = expired.bytes,
             "segments deleted"
         );
-        expired.add(local);
         Ok(expired)
     }
 

@@ -114,6 +114,8 @@ impl Drop for LogGuard<'_> {
 pub trait LogListener: Send + Sync {
     /// Reports that all records below `up_to` are durable.
     fn flushed(&self, up_to: Offset);
+    /// Reports that records were deleted from the start of the log.
+    fn log_start_moved(&self);
     /// Reports that the log directory is offline, so nothing more will become durable.
     fn failed(&self, error: &io::Error);
 }
@@ -455,7 +457,7 @@ impl ManagedLog {
         }
     }
 
-    fn listener(&self) -> Option<Arc<dyn LogListener>> {
+    pub(super) fn listener(&self) -> Option<Arc<dyn LogListener>> {
         self.listener.read().as_ref()?.upgrade()
     }
 

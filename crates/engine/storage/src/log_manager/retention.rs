@@ -149,11 +149,14 @@ impl ManagedLog {
     fn enforce_retention(self: &Arc<Self>, is_leader: bool, now: Millis) -> Expired {
         let high_watermark = self.high_watermark();
         let Ok(mut log) = self.lock() else { return Expired::default() };
-        let segments = log.segment_count();
+        let (segments, start) = (log.segment_count(), log.earliest_offset());
         let expired =
             with_share_of(User::Retention, || log.enforce_retention_as(is_leader, high_watermark, now));
-        let has_rolled = log.segment_count() > segments;
+        let (has_rolled, has_deleted) = (log.segment_count() > segments, log.earliest_offset() > start);
         drop(log);
+        if has_deleted && let Some(listener) = self.listener() {
+            listener.log_start_moved();
+        }
         if has_rolled {
             self.dir().flusher().request_sync(Arc::clone(self) as Arc<dyn FlushTarget>);
         }

@@ -176,8 +176,7 @@ impl Fetch {
         let session = &mut *session;
         let (partitions, watch) = (&mut session.partitions, &session.watch);
         watch.take_changed(|slot| partitions.mark(slot));
-        // Partitions tell a session what it waits for, and that the high watermark or, by request, the log start has moved. For the
-        // rest (what retention deleted, a follower that is still there) all are checked periodically.
+        // No partition reports that a follower is still there, or that a follower's own log start has moved.
         if monotonic.0.abs_diff(session.scanned_at.0) >= self.context.node.settings.full_scan_interval_ms {
             session.scanned_at = monotonic;
             partitions.mark_all();
@@ -224,6 +223,7 @@ impl Fetch {
                 )),
             };
             let (outcome, max_bytes) = (found.outcome(), clamp::limit(requested.params.max_bytes));
+            self.round.is_urgent |= self.limits.replica.is_some() && requested.has_log_start_moved(&outcome);
             requested.result_index =
                 self.round.add(PartitionResult::new(slot, partition.ok(), found, max_bytes), index);
             match partitions.note(slot, &outcome) {

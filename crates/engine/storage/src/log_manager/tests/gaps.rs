@@ -24,6 +24,8 @@ impl LogListener for Told {
         self.0.lock().push(up_to);
     }
 
+    fn log_start_moved(&self) {}
+
     fn failed(&self, _: &std::io::Error) {}
 }
 

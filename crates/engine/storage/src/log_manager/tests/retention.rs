@@ -202,3 +202,20 @@ fn a_follower_expires_only_what_its_leader_has_deleted() {
     expire();
     assert_eq!(log.lock().unwrap().size_bytes(), 0);
 }
+
+#[test]
+fn a_follower_removes_an_active_segment_that_has_only_deleted_records() {
+    for is_idle in [true, false] {
+        let logs = open(&SimFs::new(), &["/a"]);
+        let log = logs.get_or_create(&partition("orders", 0), id(7), LogConfig::default(), NOW).unwrap();
+        logs.write_checkpoints();
+        append(&log, &[NOW.0, NOW.0]);
+        log.lock().unwrap().delete_records_before(Offset(2)).unwrap();
+        if is_idle {
+            logs.enforce_retention(&|_| None, &|_| false, NOW);
+        } else {
+            append(&log, &[NOW.0]);
+        }
+        assert_eq!(log.lock().unwrap().remove_old_segments(Offset(2)).unwrap(), 1);
+    }
+}
