@@ -44,6 +44,20 @@ pub struct CopyPosition {
     pub is_empty: bool,
 }
 
+/// The tombstones that the last compaction has retained, without markers. A time that is unknown is 0.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Retained {
+    /// The earliest time at which one can be removed.
+    pub(crate) next_horizon: Millis,
+    /// The time at which the oldest was written. It is not checkpointed, so a restart can cause one early compaction.
+    pub(crate) oldest: Millis,
+}
+
+impl Retained {
+    pub(crate) const NONE: Self = Self { next_horizon: Millis(i64::MAX), oldest: Millis(i64::MAX) };
+    pub(crate) const UNKNOWN: Self = Self { next_horizon: Millis(0), oldest: Millis(0) };
+}
+
 /// The tombstone state of one log.
 #[derive(Debug)]
 pub(crate) struct Tombstones {
@@ -54,8 +68,7 @@ pub(crate) struct Tombstones {
     checkpointed: Option<Offset>,
     /// This process has durably checkpointed [`LOG_END`].
     is_open_ended: bool,
-    /// The earliest time at which compaction can remove a record tombstone that it has retained. 0 if unknown.
-    next_horizon: Millis,
+    retained: Retained,
     /// The copies that lack no tombstone, and the time of each one's last read. At most one per reader.
     copies: Vec<(CopyPosition, Monotonic)>,
 }
@@ -66,7 +79,7 @@ impl Default for Tombstones {
             removed_below: Offset(0),
             checkpointed: Some(Offset(0)),
             is_open_ended: false,
-            next_horizon: Millis(0),
+            retained: Retained::UNKNOWN,
             copies: Vec::new(),
         }
     }
@@ -85,7 +98,8 @@ impl Tombstones {
         };
         let (checkpointed, next_horizon) = found.unwrap_or((LOG_END, Millis(0)));
         let removed_below = checkpointed.min(log_end_offset);
-        Self { removed_below, checkpointed: Some(checkpointed), next_horizon, ..Self::default() }
+        let retained = Retained { next_horizon, ..Retained::UNKNOWN };
+        Self { removed_below, checkpointed: Some(checkpointed), retained, ..Self::default() }
     }
 
     /// Handles a log that was opened without a checkpoint, because Apache Kafka or an earlier version compacted it.
@@ -101,8 +115,8 @@ impl Tombstones {
         self.removed_below
     }
 
-    pub(crate) fn next_horizon(&self) -> Millis {
-        self.next_horizon
+    pub(crate) fn retained(&self) -> Retained {
+        self.retained
     }
 
     /// Returns whether the copy may continue from its position. If so, the tombstones ahead of it are kept for a while.
@@ -183,13 +197,13 @@ impl Tombstones {
         Ok(())
     }
 
-    /// Checkpoints the next delete horizon, without a sync.
-    pub(crate) fn set_next_horizon(
+    /// Records the result of a compaction, and checkpoints its next horizon without a sync.
+    pub(crate) fn set_retained(
         &mut self,
         location: &LogLocation,
-        horizon: Millis,
+        retained: Retained,
     ) -> Result<(), StorageError> {
-        if std::mem::replace(&mut self.next_horizon, horizon) != horizon {
+        if std::mem::replace(&mut self.retained, retained).next_horizon != retained.next_horizon {
             self.prepare_removal(location, Offset(0))?;
         }
         Ok(())
@@ -202,7 +216,7 @@ impl Tombstones {
             Err(error) if error.kind() == io::ErrorKind::NotFound => location.fs.open(&path, Open::CreateNew),
             opened => opened,
         };
-        let text = encode(removed_below, self.next_horizon);
+        let text = encode(removed_below, self.retained.next_horizon);
         let written =
             opened.and_then(|file| file.write_at(&[IoSlice::new(text.as_bytes())], 0).map(|()| file));
         written.map_err(|error| StorageError::io(&path, error))

@@ -25,6 +25,7 @@ use super::newest::Newest;
 use super::offset_map::Fingerprint;
 use super::transactions::Transactions;
 use crate::log::LastOfProducer;
+use crate::tombstones::Retained;
 
 /// Delay before a tombstone that was retained past its horizon causes another run.
 const RETRY_MS: i64 = 60_000;
@@ -79,8 +80,7 @@ pub(crate) struct Filter<'a> {
     pub(crate) counts: Counts,
     /// End offset of the current group's last batch that lost a marker, or a tombstone that was the newest record of its key.
     pub(crate) removed_below: Offset,
-    /// The earliest time at which a retained tombstone can be removed.
-    pub(crate) next_horizon: Millis,
+    pub(crate) retained: Retained,
     scratch: Scratch,
 }
 
@@ -114,7 +114,7 @@ impl<'a> Filter<'a> {
             transactions,
             counts: Counts::default(),
             removed_below: Offset(0),
-            next_horizon: Millis(i64::MAX),
+            retained: Retained::NONE,
             scratch: Scratch::default(),
         }
     }
@@ -180,7 +180,12 @@ impl<'a> Filter<'a> {
         if has_tombstone && !is_control {
             let retry_at = self.rules.now.0.saturating_add(RETRY_MS);
             let due = if is_past_horizon { retry_at } else { horizon.unwrap_or(new_horizon) };
-            self.next_horizon = self.next_horizon.min(Millis(due));
+            self.retained.next_horizon = self.retained.next_horizon.min(Millis(due));
+            // A timestamp after the batch's first compaction is false, and must not postpone the erasure.
+            let first_compacted =
+                horizon.unwrap_or(new_horizon).saturating_sub(self.rules.delete_retention_ms);
+            let written = if header.max_timestamp <= first_compacted { header.max_timestamp } else { 0 };
+            self.retained.oldest = self.retained.oldest.min(Millis(written));
         }
         if kept == 0 {
             let is_needed = keep_header || self.is_last_of_producer(header);

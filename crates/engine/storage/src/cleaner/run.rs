@@ -103,7 +103,7 @@ impl<'a> Run<'a> {
         for group in groups(segments, segment_bytes, index_bytes) {
             self.clean_group(group, &mut filter, &config)?;
         }
-        self.log.lock()?.set_next_delete_horizon(filter.next_horizon)?;
+        self.log.lock()?.set_retained_tombstones(filter.retained)?;
         self.stats.records_read = filter.counts.read;
         self.stats.records_kept = filter.counts.kept;
         self.stats.records_without_key = filter.counts.without_key;

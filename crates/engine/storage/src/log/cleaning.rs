@@ -107,7 +107,7 @@ impl Log {
         let location = Arc::clone(&self.location);
         let Some(tombstones) = self.tombstones(|| cleaned_up_to) else { return Ok(None) };
         tombstones.close_end(&location)?;
-        let next_delete_horizon = tombstones.next_horizon();
+        let retained_tombstones = tombstones.retained();
         let Some(stored) = &mut self.stored else { return Ok(None) };
         let active_base_offset = stored.active().base_offset;
         let (min_lag, max_lag) = (self.config.min_compaction_lag_ms, self.config.max_compaction_lag_ms);
@@ -136,7 +136,7 @@ impl Log {
             recovery_point: self.recovery_point,
             active_base_offset,
             cleaned_up_to,
-            next_delete_horizon,
+            retained_tombstones,
         };
         Ok(Some(Candidate::of(&facts, &bounds, &self.config, now)))
     }

@@ -1,6 +1,6 @@
 //! `max.compaction.lag.ms` on a log that receives no more records.
 
-use model::{BatchBuilder, Compression, LeaderEpoch};
+use model::{BatchBuilder, Compression, LeaderEpoch, Offset};
 
 use super::world::{World, compacted, valid};
 use crate::log::LogConfig;
@@ -51,4 +51,15 @@ fn timestamps_in_the_future_do_not_postpone_compaction() {
     world.settle();
     assert_eq!(records_after(&mut world, MAX_LAG_MS), 2);
     assert_eq!(records_after(&mut world, 1), 1);
+}
+
+#[test]
+fn a_tombstone_that_was_compacted_early_causes_no_run_before_its_deadline() {
+    let config = LogConfig { max_compaction_lag_ms: MAX_LAG_MS, ..compacted() };
+    let mut world = World::new(config.clone());
+    world.write(&[(1, Some(1)), (2, Some(2)), (1, None)], Compression::None);
+    world.log.lock().unwrap().roll(Offset(3), world.now()).unwrap();
+    assert_eq!(records_after(&mut world, 10), 2);
+    assert_eq!(records_after(&mut world, MAX_LAG_MS + config.delete_retention_ms - 20), 2);
+    assert_eq!(records_after(&mut world, 20), 1);
 }

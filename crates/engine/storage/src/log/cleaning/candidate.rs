@@ -8,6 +8,7 @@
 use model::{Millis, Offset};
 
 use crate::log::LogConfig;
+use crate::tombstones::Retained;
 
 /// The properties of an inactive segment that candidate selection needs.
 #[derive(Clone, Copy, Debug)]
@@ -33,8 +34,7 @@ pub(crate) struct Bounds {
     pub(crate) active_base_offset: Offset,
     /// The offset in the cleaner checkpoint.
     pub(crate) cleaned_up_to: Option<Offset>,
-    /// The earliest time at which a tombstone in the compacted part can be removed.
-    pub(crate) next_delete_horizon: Millis,
+    pub(crate) retained_tombstones: Retained,
 }
 
 /// The range and size of a possible compaction run on a log.
@@ -49,7 +49,7 @@ pub struct Candidate {
     pub dirty_bytes: u64,
     /// The amount by which the age of the oldest dirty record exceeds `max.compaction.lag.ms`.
     pub overdue_ms: i64,
-    /// The topic has a `max.compaction.lag.ms`, and a tombstone has outlived `delete.retention.ms`.
+    /// A tombstone can be removed, and one is older than `max.compaction.lag.ms` and `delete.retention.ms` together.
     pub has_expired_tombstones: bool,
     /// The checkpointed offset lies outside the log.
     pub is_checkpoint_invalid: bool,
@@ -111,7 +111,8 @@ impl Candidate {
             dirty_bytes: bytes(segments.get(holding..).unwrap_or_default()),
             overdue_ms: oldest.map_or(0, |oldest| clean_until.saturating_sub(oldest).max(0)),
             has_expired_tombstones: config.max_compaction_lag_ms < i64::MAX
-                && bounds.next_delete_horizon <= now
+                && bounds.retained_tombstones.next_horizon <= now
+&& bounds.retained_tombstones.oldest.0 <= clean_until.saturating_sub(config.delete_retention_ms).max(0)
                 // The lag may have been raised since the last run.
                 && !segments.iter().take(before).any(|segment| is_too_young(&segment)),
             is_checkpoint_invalid,
@@ -144,7 +145,7 @@ mod tests {
         recovery_point: Offset(50),
         active_base_offset: Offset(40),
         cleaned_up_to: None,
-        next_delete_horizon: Millis(i64::MAX),
+        retained_tombstones: Retained::NONE,
     };
 
     fn of(bounds: Bounds, config: &LogConfig) -> Candidate {
@@ -174,7 +175,8 @@ mod tests {
 
     #[test]
     fn a_raised_min_compaction_lag_protects_the_compacted_part() {
-        let bounds = Bounds { cleaned_up_to: Some(Offset(30)), next_delete_horizon: Millis(1_500), ..BOUNDS };
+        let bounds =
+            Bounds { cleaned_up_to: Some(Offset(30)), retained_tombstones: Retained::UNKNOWN, ..BOUNDS };
         let with = |min_compaction_lag_ms| LogConfig {
             min_compaction_lag_ms,
             max_compaction_lag_ms: 5_000,

@@ -2,14 +2,14 @@
 
 use std::sync::Arc;
 
-use model::{BatchHeader, Millis, Offset};
+use model::{BatchHeader, Offset};
 use timebase::Monotonic;
 
 use crate::error::StorageError;
 use crate::fs::File;
 use crate::fs::serving::run_blocking;
 use crate::log::Log;
-use crate::tombstones::Tombstones;
+use crate::tombstones::{Retained, Tombstones};
 
 impl Log {
     /// Returns the tombstone state, or `None` if the log has no files. `cleaned_up_to` reads the cleaner checkpoint.
@@ -46,11 +46,9 @@ impl Log {
         self.stored.as_mut().map(|stored| stored.tombstones.prepare_removal(&self.location, end)).transpose()
     }
 
-    /// See [`Tombstones::set_next_horizon`].
-    pub(crate) fn set_next_delete_horizon(&mut self, horizon: Millis) -> Result<(), StorageError> {
-        self.stored
-            .as_mut()
-            .map_or(Ok(()), |stored| stored.tombstones.set_next_horizon(&self.location, horizon))
+    /// See [`Tombstones::set_retained`].
+    pub(crate) fn set_retained_tombstones(&mut self, retained: Retained) -> Result<(), StorageError> {
+        self.stored.as_mut().map_or(Ok(()), |stored| stored.tombstones.set_retained(&self.location, retained))
     }
 
     /// Durably records that batches which are about to be appended lack records, if they do. Such batches come from the
