@@ -40,7 +40,7 @@ impl Log {
         Ok(None)
     }
 
-    /// Returns the first record with the largest timestamp in the log.
+    /// Returns the first record with the largest timestamp in the log. If compaction has emptied its batch, returns the batch's last offset.
     ///
     /// # Errors
     /// `Corrupt`, `Io`.
@@ -55,7 +55,16 @@ impl Log {
             }
         }
         let Some((segment, max)) = best else { return Ok(None) };
-        self.find_record(segment, max)
+        if let Some(found) = self.find_record(segment, max)? {
+            return Ok(Some(found));
+        }
+        let header = segment.batch_with(segment.max_timestamp()?)?.map(|found| found.header);
+        let emptied = header.filter(|it| it.records_count == 0 && it.last_offset() >= self.log_start_offset);
+        Ok(emptied.map(|header| TimestampOffset {
+            offset: header.last_offset(),
+            timestamp: max,
+            leader_epoch: header.partition_leader_epoch,
+        }))
     }
 
     /// Checks the time indexes of the segments that a search for `timestamp` skips. A damaged one would hide their records.

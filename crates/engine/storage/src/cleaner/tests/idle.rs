@@ -63,3 +63,14 @@ fn a_tombstone_that_was_compacted_early_causes_no_run_before_its_deadline() {
     assert_eq!(records_after(&mut world, MAX_LAG_MS + config.delete_retention_ms - 20), 2);
     assert_eq!(records_after(&mut world, 20), 1);
 }
+
+#[test]
+fn a_log_keeps_its_largest_timestamp_when_its_last_tombstone_is_erased() {
+    let mut world = world();
+    world.write(&[(2, Some(2))], Compression::None);
+    world.pass(10);
+    world.write(&[(1, None)], Compression::None);
+    let before = world.log.lock().unwrap().offset_of_max_timestamp().unwrap().unwrap();
+    assert_eq!([MAX_LAG_MS + 10, 1_000].map(|ms| records_after(&mut world, ms)), [2, 1]);
+    assert_eq!(world.log.lock().unwrap().offset_of_max_timestamp().unwrap(), Some(before));
+}
