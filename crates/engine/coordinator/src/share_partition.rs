@@ -123,6 +123,12 @@ impl SharePartition {
         self.window.end() - self.window.start()
     }
 
+    /// Returns the start offset plus the number of completed records after it.
+    #[must_use]
+    pub fn completed(&self) -> i64 {
+        self.window.start() + self.window.complete()
+    }
+
     /// Returns the number of records that members currently hold.
     #[must_use]
     pub fn acquired(&self) -> u64 {
@@ -149,18 +155,25 @@ impl SharePartition {
 
     /// Returns the effect that persists `batches`, or `None` if there are none.
     fn persist(&mut self, batches: Vec<StateBatch>) -> Option<Effect> {
-        if batches.is_empty() {
-            return None;
-        }
+        (!batches.is_empty()).then(|| Effect::Persist(self.write_of(batches)))
+    }
+
+    /// Returns a write of only the start offset and the number of completed records, from which the group's lag is computed. It is for
+    /// offsets that were skipped while no record was acquired, so that no acknowledgement will store them.
+    pub fn progress(&mut self) -> StateWrite {
+        self.write_of(Vec::new())
+    }
+
+    fn write_of(&mut self, batches: Vec<StateBatch>) -> StateWrite {
         let id = self.next_write;
         self.next_write += 1;
-        Some(Effect::Persist(StateWrite {
+        StateWrite {
             id,
             start_offset: self.start_offset(),
             // Saturates: a gap left by compaction counts as complete, and can span any number of offsets.
             delivery_complete_count: i32::try_from(self.window.complete()).unwrap_or(i32::MAX),
             batches,
-        }))
+        }
     }
 
     /// Asserts the invariants that hold between calls.

@@ -25,9 +25,9 @@ pub struct FetchedBatch {
     pub first_offset: Offset,
     /// Inclusive.
     pub last_offset: Offset,
-    /// Whether the batch belongs to an aborted transaction and the group reads only committed records. Its
-    /// records are then completed at once.
-    pub is_aborted: bool,
+    /// Whether the batch has nothing to deliver: it is a marker, is empty, or is aborted while the group reads only committed records.
+    /// Its offsets are completed at once.
+    pub is_skipped: bool,
     /// For key ordering, each record's offset and key hash. `None` if the keys were not read, so any key may
     /// be present.
     pub keys: Option<Vec<(Offset, Option<u64>)>>,
@@ -168,7 +168,7 @@ impl SharePartition {
             previous_end = range.end;
             self.window.extend(range.start.min(end), Run::DONE);
             self.window.extend(range.end.min(end), Run::NEW);
-            if batch.is_aborted {
+            if batch.is_skipped {
                 self.window.change(range, done);
             } else if let Some(keys) = batch.keys.as_ref().filter(|_| self.config.is_ordered_by_key) {
                 self.learn_keys(range, keys);

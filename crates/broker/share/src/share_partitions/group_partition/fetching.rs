@@ -158,8 +158,13 @@ impl GroupPartition {
         let mut state = serving::lock(&self.state);
         let State::Open(open) = &mut *state else { return None };
         let fetched = Fetched { fetch_offset, batches: &found.batches };
+        let before = found.batches.iter().any(|batch| batch.is_skipped).then(|| open.core.completed());
         let acquired = open.core.acquire(now, requested.member_id, &requested.acquire_options, &fetched);
         if acquired.is_empty() {
+            if before.is_some_and(|before| open.core.completed() > before) {
+                let write = open.core.progress();
+                self.persist(open, write, None);
+            }
             return None;
         }
         self.set_timer(open);

@@ -43,7 +43,9 @@ impl ScannedBatches {
             batches.push(FetchedBatch {
                 first_offset: header.base_offset,
                 last_offset: header.last_offset(),
-                is_aborted: is_aborted(header, aborted),
+                is_skipped: header.attributes.is_control()
+                    || header.records_count == 0
+                    || is_aborted(header, aborted),
                 keys: None,
             });
             positions.push(position + header.size());
@@ -63,9 +65,7 @@ impl ScannedBatches {
         let skipped = self.batches.len() - headers.len();
         let batches = self.batches.iter_mut().zip(self.positions.windows(2)).skip(skipped);
         for ((batch, bounds), header) in batches.zip(headers) {
-            if header.attributes.is_control() {
-                // A marker has no key that is visible to clients.
-                batch.keys = Some(vec![(header.base_offset, None)]);
+            if batch.is_skipped {
                 continue;
             }
             bytes.clear();
@@ -88,9 +88,7 @@ impl ScannedBatches {
 }
 
 fn is_aborted(header: &BatchHeader, aborted: &[AbortedTxn]) -> bool {
-    let attributes = header.attributes;
-    attributes.is_transactional()
-        && !attributes.is_control()
+    header.attributes.is_transactional()
         && aborted.iter().any(|transaction| {
             transaction.producer_id == header.producer_id
                 && (transaction.first_offset..transaction.last_offset).contains(&header.base_offset)

@@ -13,7 +13,7 @@ use super::{GroupPartition, Open, State};
 
 #[derive(Debug, Default)]
 pub(super) struct Writes {
-    /// Bounded by the in-flight records, because each write covers records that were acquired earlier.
+    /// Bounded by the in-flight records, because each write but the last covers records that were acquired earlier.
     next: Vec<Queued>,
     /// Whether a task is writing. It checks `next` again afterwards.
     is_writing: bool,
@@ -38,6 +38,8 @@ impl GroupPartition {
         write: StateWrite,
         reply: Option<oneshot::Sender<Result<(), ApiError>>>,
     ) {
+        // Any write supersedes one that has only the progress.
+        open.writes.next.pop_if(|last| last.write.batches.is_empty());
         open.writes.next.push(Queued { write, reply });
         if !open.writes.is_writing
             && let Some(this) = self.this.upgrade()

@@ -88,8 +88,8 @@ fn log_gaps_do_not_block_progress() {
 fn aborted_records_are_skipped() {
     let mut reader = reader(SharePartitionConfig::default());
     let mut log = batches(&[(0, 9), (10, 19), (20, 29)]);
-    log[0].is_aborted = true;
-    log[1].is_aborted = true;
+    log[0].is_skipped = true;
+    log[1].is_skipped = true;
     let acquire_options =
         AcquireOptions { mode: AcquireMode::BatchOptimized, records_max: 10, batch_size: 500 };
     assert_eq!(reader.acquire_with("a", acquire_options, &log), [(20, 29, 1)]);

@@ -13,7 +13,7 @@ fn keyed(first: i64, keys: &str) -> FetchedBatch {
     FetchedBatch {
         first_offset: Offset(first),
         last_offset: Offset(first + i64::try_from(keys.len()).unwrap() - 1),
-        is_aborted: false,
+        is_skipped: false,
         keys: Some(keys_of.collect()),
     }
 }

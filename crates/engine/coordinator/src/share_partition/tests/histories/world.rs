@@ -76,13 +76,13 @@ impl World {
         while next < RECORDS {
             let first = next + if self.below(5) == 0 { self.below(4) } else { 0 };
             let last = first + self.below(8);
-            let is_aborted = self.below(10) == 0;
+            let is_skipped = self.below(10) == 0;
             let mut keys = Vec::new();
             for offset in first..=last {
                 let key = (self.below(4) > 0).then(|| self.below(6));
                 if self.below(10) > 0 {
                     keys.push((Offset(offset), key));
-                    if !is_aborted {
+                    if !is_skipped {
                         self.records
                             .insert(offset, Record { key: key.filter(|_| has_keys), ..Record::default() });
                     }
@@ -91,7 +91,7 @@ impl World {
             self.log.push(FetchedBatch {
                 first_offset: Offset(first),
                 last_offset: Offset(last),
-                is_aborted,
+                is_skipped,
                 keys: has_keys.then_some(keys),
             });
             next = last + 1;
