@@ -11,7 +11,7 @@ use std::sync::Arc;
 use platform::file_lock::try_lock;
 
 use super::{BOOT_ID, CLEAN_SHUTDOWN, IDENTITY, LOCK_FILE, SCRUB_STATE};
-use crate::checkpoint::TextFileError;
+use crate::checkpoint::{CLEANER_OFFSET_CHECKPOINT, TextFileError};
 use crate::fs::{File, Fs, Open, remove_if_exists};
 use crate::meta_properties::{META_PROPERTIES, MetaProperties};
 use crate::reserve::RESERVE_FILE;
@@ -75,10 +75,12 @@ impl StoppedDir {
 
     /// Removes the optional files that only Ottla uses. The logs are not touched.
     ///
+    /// The cleaner's checkpoint goes too. Kafka then compacts each log anew, which removes the empty batches that it would send to consumers.
+    ///
     /// # Errors
     /// The OS error. Some of the files then remain.
     pub fn remove_own_files(&self, fs: &dyn Fs) -> io::Result<()> {
-        [BOOT_ID, IDENTITY, RESERVE_FILE, SCRUB_STATE]
+        [BOOT_ID, CLEANER_OFFSET_CHECKPOINT, IDENTITY, RESERVE_FILE, SCRUB_STATE]
             .iter()
             .try_for_each(|name| remove_if_exists(fs, &self.path.join(name)))?;
         fs.sync_dir(&self.path)

@@ -76,8 +76,9 @@ pub(super) fn load(fs: &dyn Fs, dir: &Path, was_clean: bool) -> io::Result<Loade
         let known = offsets_of(&states, field);
         let Some((offsets, _)) = checkpoint else {
             needs_rewrite |= !known.is_empty();
-            // After a crash, it may never have been written.
-            if was_clean && !known.is_empty() && damage.is_empty() {
+            // After a crash, it may never have been written. An export to Kafka removes the cleaner's, and may be undone.
+            let is_exported = name == CLEANER_OFFSET_CHECKPOINT && !fs.exists(&dir.join(name));
+            if was_clean && !is_exported && !known.is_empty() && damage.is_empty() {
                 damage.push(TextFileError::malformed(&dir.join(name), 0, "the file is missing or empty"));
             }
             continue;

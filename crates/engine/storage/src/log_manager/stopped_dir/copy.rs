@@ -13,8 +13,7 @@ use model::Offset;
 
 use super::{StoppedDir, StoppedDirError};
 use crate::checkpoint::{
-    CLEANER_OFFSET_CHECKPOINT, LOG_START_OFFSET_CHECKPOINT, RECOVERY_POINT_CHECKPOINT,
-    REPLICATION_OFFSET_CHECKPOINT, load_offsets,
+    LOG_START_OFFSET_CHECKPOINT, RECOVERY_POINT_CHECKPOINT, REPLICATION_OFFSET_CHECKPOINT, load_offsets,
 };
 use crate::epoch_cache::LEADER_EPOCH_CHECKPOINT;
 use crate::fs::Fs;
@@ -23,12 +22,9 @@ use crate::log_manager::{CLEAN_SHUTDOWN, parse_dir_name};
 use crate::meta_properties::META_PROPERTIES;
 use crate::partition_metadata::PARTITION_METADATA;
 
-const CHECKPOINTS: [&str; 4] = [
-    RECOVERY_POINT_CHECKPOINT,
-    LOG_START_OFFSET_CHECKPOINT,
-    REPLICATION_OFFSET_CHECKPOINT,
-    CLEANER_OFFSET_CHECKPOINT,
-];
+/// Without the cleaner's; see [`StoppedDir::remove_own_files`].
+const CHECKPOINTS: [&str; 3] =
+    [RECOVERY_POINT_CHECKPOINT, LOG_START_OFFSET_CHECKPOINT, REPLICATION_OFFSET_CHECKPOINT];
 
 impl StoppedDir {
     /// Creates `to` and copies the logs and their checkpoints into it. No node can start on the copy until
