@@ -3,6 +3,7 @@
 mod brokers;
 mod chaos;
 mod decommission;
+mod deletions;
 mod dev;
 mod faults;
 mod growth;

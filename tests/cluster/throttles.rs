@@ -15,6 +15,7 @@ const RATE: i64 = 500_000;
 const BATCH_BYTES: usize = 50_000;
 /// One second's worth.
 const BATCHES: usize = 10;
+const LATER_BATCHES: usize = 70;
 /// The last batch and the throttle's burst are not waited for.
 const COPY_TIME_MIN: Duration = Duration::from_millis(700);
 
@@ -56,6 +57,10 @@ fn each_kind_of_throttle_slows_a_move_and_lets_it_finish() {
         client.create_topic(with_configs(assigned_topic(name, &[&[1]]), &[listed, ("retention.ms", "-1")]));
         for _ in 0..BATCHES {
             client.produce(name, 0, RawBatch::of(&[&"x".repeat(BATCH_BYTES)], 0));
+        }
+        // The leader sends its latest batches as they are, but verifies older ones on another thread.
+        for _ in 0..LATER_BATCHES {
+            client.produce(name, 0, RawBatch::of(&["x"], 0));
         }
         let took = time_move(&cluster, name, throttle);
         assert!(took >= COPY_TIME_MIN, "{name}: {took:?}");

@@ -9,9 +9,9 @@ use std::time::Duration;
 use bytes::Bytes;
 use client::{AbortedTransactions, ClientError, ClientOptions, Cluster, Target};
 use model::{BATCH_HEADER_LEN, BatchBuilder, Batches, BrokerId, ProducerEpoch, ProducerId};
-use protocol::Records;
 use protocol::messages::fetch::{FetchPartition, FetchRequest, FetchTopic, PartitionData};
 use protocol::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
+use protocol::{Records, UnknownTags, tags};
 use tracing::debug;
 use virtual_os::Machine;
 
@@ -129,7 +129,7 @@ pub(crate) async fn produce(
     Ok(partition.base_offset)
 }
 
-/// Reads committed records from a leader or a follower.
+/// Reads committed records from a leader or a follower, as a consumer or as a copy does.
 pub(crate) async fn fetch(
     cluster: &Cluster,
     broker: BrokerId,
@@ -138,7 +138,11 @@ pub(crate) async fn fetch(
 ) -> Result<Fetched, ClientError> {
     let partition_max_bytes = pick(&[3_000, 1 << 20, 1 << 20]);
     let wanted = FetchPartition { partition, fetch_offset: from, partition_max_bytes, ..Default::default() };
-    let data = fetch_partition(cluster, broker, topic, wanted, 200).await?;
+    let is_copy = one_in(2);
+    let unknown_tags =
+        if is_copy { UnknownTags::of(tags::STORED_BATCHES, &()) } else { UnknownTags::default() };
+    let request = FetchRequest { max_wait_ms: 200, unknown_tags, ..Default::default() };
+    let data = fetch_partition(cluster, broker, topic, wanted, request).await?;
     let mut aborted = AbortedTransactions::new(data.aborted_transactions.as_deref().unwrap_or_default());
     let mut fetched = Fetched {
         source: broker,
@@ -159,6 +163,10 @@ pub(crate) async fn fetch(
             assert!(Machine::named(&host(broker.0)).is_some_and(is_damaged), "{log} on {broker}: {error}");
             return Err(ClientError::Invalid(error.to_string()));
         }
+        assert!(
+            is_copy || header.records_count > 0,
+            "{topic}-{partition} on {broker}: a consumer got {header:?}"
+        );
         let is_visible = !aborted.skips(&header, batch);
         fetched.offsets.end = fetched.offsets.end.max(header.next_offset().0);
         fetched.epoch_ends.insert(header.partition_leader_epoch.0, header.next_offset().0);
@@ -187,7 +195,8 @@ pub(crate) async fn check_epoch(
         partition_max_bytes: 1,
         ..Default::default()
     };
-    let diverging = fetch_partition(cluster, broker, topic, wanted, 0).await?.diverging_epoch;
+    let diverging =
+        fetch_partition(cluster, broker, topic, wanted, FetchRequest::default()).await?.diverging_epoch;
     if diverging.end_offset < 0 {
         return Ok(());
     }
@@ -201,11 +210,10 @@ async fn fetch_partition(
     broker: BrokerId,
     topic: &str,
     wanted: FetchPartition,
-    max_wait_ms: i32,
+    request: FetchRequest,
 ) -> Result<PartitionData, ClientError> {
     let topics = vec![FetchTopic { topic: topic.into(), partitions: vec![wanted], ..Default::default() }];
-    let request =
-        FetchRequest { max_wait_ms, min_bytes: 1, isolation_level: 1, topics, ..Default::default() };
+    let request = FetchRequest { min_bytes: 1, isolation_level: 1, topics, ..request };
     let mut response = cluster.send_at_most(Target::Broker(broker), FETCH_VERSION, &request).await?;
     check(response.error_code)?;
     let data = response.responses.remove(0).partitions.remove(0);

@@ -9,6 +9,8 @@ mod admin;
 mod authorization;
 mod client;
 mod cluster;
+mod compacted;
+mod fetch_order;
 mod groups;
 mod node;
 mod records;

@@ -1,6 +1,6 @@
 //! Share groups: membership, delivery, and the APIs that administer their offsets.
 
-use model::{ErrorCode, Uuid};
+use model::{EndTxnMarker, ErrorCode, ProducerEpoch, ProducerId, TransactionMarker, Uuid};
 use protocol::messages::alter_share_group_offsets::{
     AlterShareGroupOffsetsRequest, AlterShareGroupOffsetsRequestPartition, AlterShareGroupOffsetsRequestTopic,
 };
@@ -231,4 +231,20 @@ fn every_share_api_is_unsupported_while_the_feature_is_disabled() {
         client.error(&delete_offsets("t")),
     ];
     assert_eq!(errors, [ErrorCode::UnsupportedVersion; 6]);
+}
+
+#[test]
+fn a_lone_marker_is_completed_without_a_delivery() {
+    let (_node, mut client, _) = start();
+    let topic = client.create_topic("aborted", 1);
+    let marker = EndTxnMarker { marker: TransactionMarker::Abort, coordinator_epoch: 0 };
+    client.import(&topic, &marker.batch(1, ProducerId(7), ProducerEpoch(0)));
+    join(&mut client, &topic);
+    let progress = || {
+        let response = client.ok(&ShareFetchRequest { max_wait_ms: 10, ..fetch(topic.id, 0) });
+        let mut partitions = response.responses.iter().flat_map(|topic| &topic.partitions);
+        assert!(partitions.all(|partition| partition.acquired_records.is_empty()));
+        start_offset_and_lag(&mut client, &topic.name)
+    };
+    eventually(progress, &(1, 0));
 }

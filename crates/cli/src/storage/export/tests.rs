@@ -88,3 +88,17 @@ fn in_place_export_keeps_ottla_metadata_alongside() {
         fs::read_dir(&data).unwrap().map(|entry| entry.unwrap().file_name().into_string().unwrap()).collect();
     assert!(names.iter().any(|name| name.starts_with("__cluster_metadata-0.ottla-")), "{names:?}");
 }
+
+#[test]
+fn kafka_gets_no_cleaner_checkpoint() {
+    let dir = tempfile::tempdir().unwrap();
+    let config = stopped(dir.path(), &[]);
+    stop(dir.path());
+    let checkpoint = |name| dir.path().join(name).join("cleaner-offset-checkpoint");
+    fs::write(checkpoint("data"), "0\n1\nt 0 7\n").unwrap();
+    export(&config, &ExportOptions { to: Some(dir.path().join("copy")), ..ExportOptions::default() })
+        .unwrap();
+    assert!(checkpoint("data").exists() && !checkpoint("copy").exists());
+    export(&config, &ExportOptions::default()).unwrap();
+    assert!(!checkpoint("data").exists());
+}

@@ -222,8 +222,8 @@ impl LeaderEndpoint for Backlog {
     }
 }
 
-/// Returns the bytes that a throttled move of `partitions` new replicas fetches in two seconds.
-async fn moved_bytes(partitions: i32, isr: &[BrokerId], high_watermark: i64) -> usize {
+/// Returns the fetcher of a throttled move of `partitions` new replicas.
+fn moving(partitions: i32, isr: &[BrokerId], high_watermark: i64) -> Fetcher<Backlog> {
     let config = Arc::new(LogConfig { flush_messages: i64::MAX, ..LogConfig::default() });
     let host = host(log_manager(&SimFs::new()), &config);
     let image = Arc::new(PartitionImage {
@@ -242,7 +242,12 @@ async fn moved_bytes(partitions: i32, isr: &[BrokerId], high_watermark: i64) -> 
         mailbox.follow(&partition, LeaderEpoch(0));
     }
     let leader = Backlog { high_watermark, ..Backlog::default() };
-    let mut fetcher = Fetcher::new(leader, mailbox, || NOW, Duration::from_secs(1));
+    Fetcher::new(leader, mailbox, || NOW, Duration::from_secs(1))
+}
+
+/// Returns the bytes that such a move fetches in two seconds.
+async fn moved_bytes(partitions: i32, isr: &[BrokerId], high_watermark: i64) -> usize {
+    let mut fetcher = moving(partitions, isr, high_watermark);
     let end = Instant::now() + Duration::from_secs(2);
     while Instant::now() < end {
         assert!(!fetcher.step().await);
@@ -262,6 +267,20 @@ async fn follower_throttle_keeps_its_rate_with_few_or_many_partitions() {
 async fn replica_in_the_isr_or_at_the_high_watermark_is_not_throttled() {
     assert!(moved_bytes(1, &[BrokerId(1)], 1_000).await > 10 * RATE);
     assert!(moved_bytes(1, &[], 1).await > 10 * RATE);
+}
+
+#[tokio::test(start_paused = true)]
+async fn throttled_partitions_return_to_the_session_in_the_order_of_their_turns() {
+    let mut fetcher = moving(5, &[], 1_000);
+    while fetcher.endpoint.sent_bytes < 10 * BATCH_BYTES {
+        assert!(!fetcher.step().await);
+        // As after a fetch for unthrottled partitions.
+        let forgotten = std::mem::take(&mut fetcher.forgotten);
+        fetcher.endpoint.session.retain(|(key, _)| !forgotten.contains_key(key));
+    }
+    for followed in fetcher.partitions.values() {
+        assert_eq!(followed.partition.fetch_position(LeaderEpoch(0), NOW).unwrap().offset, Offset(2));
+    }
 }
 
 /// A leader that gives the same answer to every fetch.

@@ -115,6 +115,16 @@ impl Client {
         self.ok(&topic.produce(batch)).responses[0].partition_responses[0].base_offset
     }
 
+    /// Appends batches to partition 0 as they are, in the way of `ottla import`.
+    #[track_caller]
+    pub(crate) fn import(&mut self, topic: &Topic, batches: &[u8]) {
+        let mut request = topic.produce(&batch(&["replaced"]));
+        let partition = &mut request.topic_data[0].partition_data[0];
+        partition.records = Records::Bytes(batches.to_vec().into());
+        partition.unknown_tags.set(tags::COPIES, &model::Offset(0));
+        self.ok(&request);
+    }
+
     /// Sends a fetch that must succeed, and returns its first partition.
     #[track_caller]
     pub(crate) fn fetch(&mut self, request: &FetchRequest) -> PartitionData {
