@@ -224,3 +224,6 @@ fn check_empty_replica(
     (is_empty && request.offset > start)
         .then(|| PartitionRead::empty(offsets(log, high_watermark), Some((LeaderEpoch::NONE, start))))
 }
+
+#[cfg(test)]
+mod tests;

@@ -79,6 +79,11 @@ impl Partition {
             needs_aborted: request.isolation == FetchIsolation::TxnCommitted,
         };
         Ok(match remote.read(&this, remote_request)? {
+            Some(RemoteBatches { slice, .. })
+                if slice.len() > request.max_bytes && !request.min_one_batch =>
+            {
+                PartitionRead { available_bytes: usize::MAX, ..read }
+            }
             Some(RemoteBatches { slice, aborted_transactions }) => PartitionRead {
                 available_bytes: slice.len(),
                 slice: Some(slice),
