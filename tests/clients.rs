@@ -2,6 +2,7 @@
 //!
 //! `SUBJECT=kafka` runs the same tests against Apache Kafka. A test that fails there is wrong.
 
+mod aged;
 mod compacted_tables;
 mod compaction;
 mod connect;

@@ -66,10 +66,22 @@ impl Tool {
         Self::new(cache().join("venv/bin/python")).arg(tests_dir().join("clients/python").join(script))
     }
 
+    /// A module of `tests/clients`, which starts its own nodes.
+    #[must_use]
+    pub fn clients(module: &str) -> Self {
+        Self::module("venv", &format!("clients.{module}"))
+    }
+
     /// A module of `tests/faults`, which starts its own nodes.
     #[must_use]
     pub fn faults(module: &str) -> Self {
         Self::module("venv", &format!("faults.{module}"))
+    }
+
+    /// A module of `tests/progress`, which starts its own nodes.
+    #[must_use]
+    pub fn progress(module: &str) -> Self {
+        Self::module("venv", &format!("progress.{module}"))
     }
 
     /// A module of `tests/teams`, which starts its own nodes and identity provider.
