@@ -32,8 +32,6 @@ class Client:
     fetch_wait_s: float = 0.5
     # The client delivers markers and aborted records at both isolation levels.
     ignores_transactions: bool = False
-    # With `read_committed`, the client cannot start inside two aborted transactions.
-    confuses_nested_aborts: bool = False
     unreadable_topics: Collection[str] = ()
 
 
@@ -42,7 +40,7 @@ CLIENTS = {
     "confluent-kafka": Client(python("confluent-kafka")),
     "aiokafka": Client(python("aiokafka")),
     "kafka-python": Client(python("kafka-python")),
-    "kafkajs": Client(node("kafkajs"), fetch_wait_s=5, confuses_nested_aborts=True, unreadable_topics=["all-codecs"]),
+    "kafkajs": Client(node("kafkajs"), fetch_wait_s=5, unreadable_topics=["all-codecs"]),
     "confluent-js": Client(node("confluent-js"), unreadable_topics=["all-codecs"]),
     "franz-go": Client(go("franz-go"), fetch_wait_s=5, has_position=False),
     "sarama": Client(go("sarama"), has_position=False),

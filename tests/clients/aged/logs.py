@@ -37,7 +37,7 @@ class Log:
         else:
             assert stored == untrimmed, f"the segments of {self.topic} differ from the produced records"
 
-    def start_offsets(self, with_nested_aborts: bool) -> list[int]:
+    def start_offsets(self) -> list[int]:
         """Returns one offset of each kind that the log has."""
         pairs = list(pairwise(self.batches))
         filled = [batch for batch in self.batches if batch.records]
@@ -51,8 +51,6 @@ class Log:
             "at a marker": [batch.last for batch in filled if batch.is_control],
             "at a nested abort marker": [batch.last for batch in filled if batch.is_control and self._is_nested_abort(batch.last)],
         }
-        if not with_nested_aborts:
-            del kinds["in two aborted transactions"]
         readable = ([offset for offset in offsets if offset > self.start] for offsets in kinds.values())
         return sorted({EARLIEST, self.end - 1, *(offsets[len(offsets) // 2] for offsets in readable if offsets)})
 

@@ -36,9 +36,8 @@ class Read:
 
 def plan_consumers(client: Client, logs: list[Log]) -> Iterator[Consumer]:
     """Yields consumers such that the nth of an isolation level reads every topic from its nth start offset."""
+    starts = [log.start_offsets() if client.seeks else [EARLIEST] for log in logs]
     for isolation in client.isolations:
-        with_nested_aborts = isolation == UNCOMMITTED or not client.confuses_nested_aborts
-        starts = [log.start_offsets(with_nested_aborts) if client.seeks else [EARLIEST] for log in logs]
         for number, offsets in enumerate(zip_longest(*starts)):
             yield Consumer(f"{isolation}-{number}", isolation, {log.topic: offset for log, offset in zip(logs, offsets) if offset is not None})
 

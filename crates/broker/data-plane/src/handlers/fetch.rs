@@ -26,6 +26,7 @@
 //!
 //! A consumer that has exceeded its quota gets a throttle time and no records (KIP-219).
 
+mod aborted_order;
 mod copy;
 mod memory_permit;
 mod read;

@@ -15,9 +15,9 @@ use protocol::{UnknownTags, tags};
 use replication::{ConsumerView, Throttled};
 use storage::fs::serving::try_nonblocking;
 
-use super::Fetch;
 use super::read::ReadOutcome;
 use super::scan::PartitionResult;
+use super::{Fetch, aborted_order};
 use crate::Context;
 use crate::fetch_session::{FetchKey, SessionPartition};
 
@@ -45,7 +45,8 @@ impl Fetch {
         let mut parts_left = PARTS_MAX;
         charge.withholds_records
             || self.round.results_mut().all(|result| {
-                let is_prepared = result.try_prepare(self.limits.view, parts_left).is_some();
+                let is_prepared =
+                    result.try_prepare(self.limits.view, self.context.api_version, parts_left).is_some();
                 parts_left = parts_left.saturating_sub(result.parts.as_ref().map_or(0, Vec::len));
                 is_prepared
             })
@@ -159,13 +160,23 @@ impl Fetch {
 
 impl PartitionResult {
     /// Verifies the records and selects the parts to send. Returns `None` if that would block this thread.
-    fn try_prepare(&mut self, view: Option<ConsumerView>, parts_max: usize) -> Option<()> {
+    fn try_prepare(&mut self, view: Option<ConsumerView>, version: i16, parts_max: usize) -> Option<()> {
         if let ReadOutcome::Read(read) = &mut self.found
             && read.slice.is_some()
             && self.parts.is_none()
         {
             match try_nonblocking(|| read.verify().map(|()| view?.parts(read, parts_max)))? {
-                Ok(parts) => self.parts = parts,
+                Ok(parts) => {
+                    let aborted = &mut read.aborted_transactions;
+                    if version == aborted_order::VERSION
+                        && aborted.len() > 1
+                        && let Some(ordered) =
+                            try_nonblocking(|| aborted_order::by_appearance(aborted, read.slice.as_ref()?))?
+                    {
+                        *aborted = ordered;
+                    }
+                    self.parts = parts;
+                }
                 Err(error) => self.found = ReadOutcome::failed(error.error_code()),
             }
         }
