@@ -1,8 +1,7 @@
 //! Reads from remote storage on behalf of waiting readers.
 //!
 //! A reader's first attempt returns nothing, and it waits as it would for new records. The fetched records
-//! are cached for a while, so that its next attempt finds them (`entries.rs`). The records that follow are
-//! prefetched.
+//! are cached until it has read past them (`entries.rs`).
 
 mod entries;
 
@@ -20,23 +19,22 @@ use replication::{
 };
 use storage::log::LogSlice;
 use supervisor::Task;
-use tokio::sync::{Notify, Semaphore};
+use tokio::sync::{Notify, Semaphore, SemaphorePermit};
 use tokio::time::{Instant, timeout_at};
 
 use crate::{Tiering, id_of, key_of};
-use entries::{CacheEntries, CacheKey, Failed, Found, ReadResult};
+use entries::{CacheEntries, CacheKey, Failed, Found, ReadResult, Reservation};
 
 /// Delay before a failed read may be retried.
 const RETRY_DELAY: Duration = Duration::from_secs(1);
-/// Bounds on the size of one remote read, whatever the reader requested.
-const READ_BYTES_MIN: usize = 64 << 10;
-const READ_BYTES_MAX: usize = 8 << 20;
 
 #[derive(Debug)]
 pub(super) struct RemoteReadCache {
     entries: Mutex<CacheEntries>,
     /// Lets one read at a time wait for cache space.
     turn: Semaphore,
+    /// Lets one slow reader at a time wait for a lease.
+    lease_turn: Semaphore,
     /// Notified when cache space may have been freed.
     freed: Notify,
 }
@@ -52,30 +50,23 @@ impl RemoteRecords for Reader {
         remote_request: RemoteReadRequest,
     ) -> Result<Option<RemoteBatches>, PartitionError> {
         let cache_key = cache_key_of(partition, remote_request);
-        let found = self.0.remote_read_cache.entries.lock().lookup_entry(&cache_key, Instant::now());
-        let (batches, next_offset) = match found {
-            Found::Cached { batches, next_offset } => (batches, next_offset),
-            Found::InFlight => return Ok(None),
-            Found::Failed(failed) => return Err(read_error(failed)),
+        let cache = &self.0.remote_read_cache;
+        let (found, has_released) = cache.entries.lock().lookup(cache_key, Instant::now());
+        if has_released {
+            cache.freed.notify_waiters();
+        }
+        match found {
+            Found::Cached { batches, next_offset } if batches.slice.is_empty() => {
+                from_disk(partition, next_offset, remote_request)
+            }
+            Found::Cached { batches, .. } => Ok(Some(requested_part(batches, remote_request))),
+            Found::Pending => Ok(None),
+            Found::Failed(failed) => Err(read_error(failed)),
             Found::Nothing => {
-                if self.0.remote_read_cache.entries.lock().expect(cache_key, Instant::now()) {
-                    self.0.start_read(partition, remote_request);
-                }
-                return Ok(None);
-            }
-        };
-        self.0.remote_read_cache.freed.notify_one();
-        if batches.slice.is_empty() {
-            return from_disk(partition, next_offset, remote_request);
-        }
-        if partition.is_remote(next_offset) {
-            let remote_request = RemoteReadRequest { offset: next_offset, ..remote_request };
-            let next = cache_key_of(partition, remote_request);
-            if self.0.remote_read_cache.entries.lock().begin_prefetch(next, Instant::now()) {
-                self.0.start_read(partition, remote_request);
+                self.0.start_read(partition, cache_key, remote_request);
+                Ok(None)
             }
         }
-        Ok(Some(within(batches, remote_request.max_bytes)))
     }
 
     fn max_timestamp(&self, partition: &Partition, offset: Offset) -> Option<i64> {
@@ -118,30 +109,38 @@ fn read_error(failed: Failed) -> PartitionError {
 }
 
 fn cache_key_of(partition: &Partition, remote_request: RemoteReadRequest) -> CacheKey {
-    ((key_of(partition), partition.leader().1), remote_request.offset, remote_request.needs_aborted)
+    ((key_of(partition), partition.leader().1, remote_request.needs_aborted), remote_request.offset)
 }
 
-/// Truncates to the whole batches that fit into `max_bytes`, but keeps at least one.
-fn within(batches: RemoteBatches, max_bytes: usize) -> RemoteBatches {
-    if batches.slice.len() <= max_bytes {
-        return batches;
-    }
-    let mut end = 0;
+/// Returns the whole batches from the requested offset that fit the requested size, but at least one.
+fn requested_part(mut batches: RemoteBatches, request: RemoteReadRequest) -> RemoteBatches {
+    let mut part = 0..0;
     let visited = batches.slice.visit_headers(|position, header| {
         let next = position + header.size();
-        if end > 0 && next > max_bytes {
+        if header.next_offset() <= request.offset {
+            part.start = next;
+        } else if !part.is_empty() && next - part.start > request.max_bytes {
             return ControlFlow::Break(());
         }
-        end = next;
+        part.end = next;
         ControlFlow::Continue(())
     });
-    let end = if visited.is_ok() { end } else { batches.slice.len() };
-    RemoteBatches { slice: batches.slice.part(0..end), ..batches }
+    if visited.is_ok() {
+        batches.slice = batches.slice.part(part);
+        // A consumer that never sees a transaction's marker would skip the producer's later records too.
+        batches.aborted_transactions.retain(|aborted| aborted.last_offset >= request.offset);
+    }
+    batches
 }
 
 impl Default for RemoteReadCache {
     fn default() -> Self {
-        Self { entries: Mutex::default(), turn: Semaphore::new(1), freed: Notify::new() }
+        Self {
+            entries: Mutex::default(),
+            turn: Semaphore::new(1),
+            lease_turn: Semaphore::new(1),
+            freed: Notify::new(),
+        }
     }
 }
 
@@ -150,37 +149,67 @@ impl RemoteReadCache {
         self.entries.lock().evict_expired(Instant::now());
     }
 
-    /// Waits until `bytes` of cache space are reserved.
-    async fn reserve(&self, bytes: usize) {
+    /// Waits for a permit from `reading` and for cache space. A slow reader first waits for a lease, without delaying others.
+    async fn reserve<'a>(
+        &self,
+        reading: &'a Semaphore,
+        cache_key: CacheKey,
+        max_bytes: usize,
+    ) -> (Option<SemaphorePermit<'a>>, Reservation) {
+        let is_slow = self.entries.lock().is_slow(cache_key);
+        let _lease_turn = if is_slow {
+            let turn = self.lease_turn.acquire().await;
+            self.retry(|entries, now| entries.check_lease(now)).await;
+            turn.ok()
+        } else {
+            None
+        };
+        let permit = reading.acquire().await.ok();
         let _turn = self.turn.acquire().await;
+        let is_lease_awaited = || self.lease_turn.available_permits() == 0;
+        (
+            permit,
+            self.retry(|entries, now| entries.reserve(cache_key, max_bytes, is_lease_awaited(), now)).await,
+        )
+    }
+
+    /// Repeats `attempt` whenever space is freed, or at the time that it returns, until it succeeds.
+    async fn retry<T>(&self, attempt: impl Fn(&mut CacheEntries, Instant) -> Result<T, Instant>) -> T {
         loop {
             let freed = self.freed.notified();
-            let Err(until) = self.entries.lock().reserve(bytes, Instant::now()) else { return };
-            drop(timeout_at(until, freed).await);
+            let result = attempt(&mut self.entries.lock(), Instant::now());
+            match result {
+                Ok(value) => return value,
+                Err(until) => drop(timeout_at(until, freed).await),
+            }
         }
     }
 }
 
 impl Tiering {
-    /// Starts a remote read for a cache entry that is marked as expected. Waiting readers are woken when it
+    /// Starts a remote read for a cache entry that is awaited. Waiting readers are woken when it
     /// completes.
-    fn start_read(self: &Arc<Self>, partition: &Arc<Partition>, remote_request: RemoteReadRequest) {
-        let cache_key = cache_key_of(partition, remote_request);
+    fn start_read(
+        self: &Arc<Self>,
+        partition: &Arc<Partition>,
+        cache_key: CacheKey,
+        remote_request: RemoteReadRequest,
+    ) {
         let Some(shutdown) = self.node.upgrade().map(|broker| broker.shutdown.clone()) else { return };
         let (this, partition) = (Arc::clone(self), Arc::clone(partition));
         let task = Task::isolated("remote-read");
         let start_read = async move {
-            let reading = this.reading.acquire().await;
-            let reserved_bytes = remote_request.max_bytes.clamp(READ_BYTES_MIN, READ_BYTES_MAX);
-            this.remote_read_cache.reserve(reserved_bytes).await;
+            let cache = &this.remote_read_cache;
+            let (reading, reservation) =
+                cache.reserve(&this.reading, cache_key, remote_request.max_bytes).await;
             if let Some(wait) = this.fetch_quota.wait() {
                 tokio::time::sleep(wait).await;
             }
             let read = task.catch_async(async {
-                match this.read(&partition, remote_request, reserved_bytes).await {
+                match this.read(&partition, remote_request, reservation).await {
                     // Retry once: the corruption may have happened in transit, and consumers treat it as fatal.
                     Err(RemoteError::Damaged { .. }) => {
-                        this.read(&partition, remote_request, reserved_bytes).await
+                        this.read(&partition, remote_request, reservation).await
                     }
                     read => read,
                 }
@@ -199,18 +228,13 @@ impl Tiering {
                 })
             });
             let has_failed = matches!(read_result, ReadResult::Failed(_));
-            this.remote_read_cache.entries.lock().complete_read(
-                cache_key,
-                reserved_bytes,
-                read_result,
-                Instant::now(),
-            );
+            cache.entries.lock().complete_read(cache_key, read_result, Instant::now());
             // The read may have used less space than it reserved.
-            this.remote_read_cache.freed.notify_one();
+            cache.freed.notify_waiters();
             partition.notify_remote_read(remote_request.offset);
             if has_failed {
                 tokio::time::sleep(RETRY_DELAY).await;
-                this.remote_read_cache.entries.lock().forget(&cache_key);
+                cache.entries.lock().forget(cache_key);
                 // Wake the remaining readers, which triggers a retry.
                 partition.notify_remote_read(remote_request.offset);
             }
@@ -222,13 +246,14 @@ impl Tiering {
         &self,
         partition: &Arc<Partition>,
         remote_request: RemoteReadRequest,
-        max_bytes: usize,
+        Reservation { max_bytes, read_ahead_among }: Reservation,
     ) -> Result<ReadResult, RemoteError> {
         let epochs = partition.local_start().map(|(_, epochs)| epochs).unwrap_or_default();
         let log = self.remote_state.log(key_of(partition), &epochs);
         let request = ReadRequest {
             from: remote_request.offset,
             max_bytes,
+            read_ahead_among,
             with_aborted: remote_request.needs_aborted,
         };
         self.counters.fetch_requests.add(1);
@@ -264,7 +289,7 @@ impl Tiering {
             return Ok(ReadResult::Failed(Failed::Transient));
         }
         let batches = RemoteBatches { slice, aborted_transactions: read.aborted };
-        Ok(ReadResult::Cached { batches, next_offset })
+        Ok(ReadResult::Cached { batches, next_offset, is_last: !partition.is_remote(next_offset) })
     }
 }
 
@@ -282,4 +307,27 @@ fn before(slice: &LogSlice, end: Offset, next_offset: Offset) -> (LogSlice, Offs
         ControlFlow::Continue(())
     });
     (slice.part(0..if visited.is_ok() { bytes } else { 0 }), next)
+}
+
+#[test]
+fn part_of_an_entry_omits_earlier_batches_and_their_aborted_transactions() {
+    let batch = |offset: i64| {
+        let mut batch = model::BatchBuilder::new();
+        batch.push(0, None, Some(b"value"), &[] as &[(&str, Option<&[u8]>)]);
+        [&offset.to_be_bytes()[..], &batch.build()[8..]].concat()
+    };
+    let aborted = |first, last| storage::AbortedTxn {
+        producer_id: model::ProducerId(1),
+        first_offset: Offset(first),
+        last_offset: Offset(last),
+        last_stable_offset: Offset(last + 1),
+    };
+    let slice = LogSlice::of_bytes((0..6).flat_map(batch).collect());
+    let entry = RemoteBatches { slice, aborted_transactions: vec![aborted(0, 1), aborted(3, 4)] };
+    for (max_bytes, end) in [(1, 3), (2 * batch(0).len(), 4), (usize::MAX, 6)] {
+        let request = RemoteReadRequest { offset: Offset(2), max_bytes, needs_aborted: true };
+        let part = requested_part(entry.clone(), request);
+        assert_eq!(part.slice.in_memory(), Some((2..end).flat_map(batch).collect()));
+        assert_eq!(part.aborted_transactions, [aborted(3, 4)]);
+    }
 }

@@ -14,7 +14,7 @@ use crate::error::RemoteError;
 
 #[derive(Debug)]
 pub(crate) struct LoadingCache<K, V> {
-    bytes_max: usize,
+    pub(crate) bytes_max: usize,
     state: Mutex<State<K, V>>,
 }
 
@@ -113,7 +113,7 @@ where
         Found::Loading(receiver)
     }
 
-    /// Evicts a value that turned out to be invalid.
+    /// Evicts a value that is invalid or no longer needed.
     pub(crate) fn forget(&self, key: &K) {
         let mut state = self.state.lock();
         if let Some(ready) = state.ready.remove(key) {

@@ -3,6 +3,7 @@
 mod aborted;
 mod clean_up;
 mod copy;
+mod exact_read;
 mod inventory;
 mod marker;
 mod names;
@@ -29,10 +30,11 @@ use crate::clients::Credentials;
 use crate::indexes::SegmentIndexes;
 use crate::objects::Objects;
 use aborted::PieceKey;
+use exact_read::IndexPart;
 pub use inventory::ListedObject;
 
 /// Segments in an object store. Clones are cheap and share connections and caches. Calls need a Tokio runtime
-/// and may be cancelled at any time: reads in progress continue into the cache for the next call.
+/// and may be cancelled at any time: chunk reads in progress continue into the cache for the next call.
 #[derive(Clone)]
 pub struct RemoteStore {
     inner: Arc<Inner>,
@@ -51,6 +53,8 @@ struct Inner {
     /// Chunks of segments, by segment and number.
     chunks: Arc<LoadingCache<(Uuid, u32), Bytes>>,
     indexes: Arc<LoadingCache<Uuid, Arc<SegmentIndexes>>>,
+    /// By segment and first offset.
+    index_parts: Arc<LoadingCache<(Uuid, Offset), Arc<IndexPart>>>,
     /// For each piece, the aborted transactions that readers of earlier offsets need; see `aborted.rs`.
     spanning_aborts: Arc<LoadingCache<PieceKey, Arc<[AbortedTxn]>>>,
 }
@@ -116,8 +120,10 @@ pub struct LogState {
 #[derive(Clone, Copy, Debug)]
 pub struct ReadRequest {
     pub from: Offset,
-    /// The first batch is returned even if it is longer.
+    /// The first batch is returned even if it is longer. Without read-ahead, so are those up to the next index entry.
     pub max_bytes: usize,
+    /// The number of readers, including this one, that share the memory for read-ahead. `None` disables read-ahead.
+    pub read_ahead_among: Option<usize>,
     /// Whether to return aborted transactions, which a read-committed consumer needs.
     pub with_aborted: bool,
 }
@@ -229,7 +235,8 @@ impl RemoteStore {
             parts: Arc::new(Semaphore::new(PARTS_MAX)),
             reads: Arc::new(Semaphore::new(READS_MAX)),
             chunks: LoadingCache::new(options.data_cache_bytes),
-            indexes: LoadingCache::new(options.index_cache_bytes),
+            indexes: LoadingCache::new(options.index_cache_bytes / 4 * 3),
+            index_parts: LoadingCache::new(options.index_cache_bytes / 4),
             spanning_aborts: LoadingCache::new(SPANNING_ABORTS_BYTES_MAX),
         };
         Self { inner: Arc::new(inner) }
@@ -245,6 +252,7 @@ impl RemoteStore {
     pub fn trim(&self) {
         self.inner.chunks.trim();
         self.inner.indexes.trim();
+        self.inner.index_parts.trim();
         self.inner.spanning_aborts.trim();
     }
 }

@@ -143,7 +143,7 @@ async fn segments_are_copied_read_and_deleted_over_s3() {
     let log = remote.log(&epochs);
     let (mut from, mut all) = (Offset(0), Vec::new());
     while from < Offset(40_000) {
-        let request = ReadRequest { from, max_bytes: 1 << 20, with_aborted: true };
+        let request = ReadRequest { from, max_bytes: 1 << 20, read_ahead_among: Some(1), with_aborted: true };
         let read = store.read(&partition, &log, request).await.unwrap();
         all.extend_from_slice(&read.records);
         from = read.next_offset;

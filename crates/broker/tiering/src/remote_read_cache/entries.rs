@@ -1,17 +1,25 @@
 //! The cache of records read from remote storage, and its eviction policy. Pure.
 //!
 //! ```text
-//!          expect            arrived         taken, or protection expired
-//! nothing ───────▶ Awaited ──────────▶ Here ─────────────────────────────▶ evicted when space is needed
-//!                     ▲                                                           │
-//!                     └──── requested again: protected twice as long ◀── Missed ──┘
+//!          lookup          reserve, complete_read          lookup at its end
+//! nothing ───────▶ Awaited ──────────────────────▶ Cached ───────────────────▶ passed: evicted when space is needed
+//!                     ▲                              │ unprotected, and space is needed
+//!                     └────── lookup ──── Evicted ◀──┘
 //! ```
 //!
-//! Records are not evicted before their reader has had time to take them; the next read waits for space
-//! instead. A reader that has gone away therefore delays others by at most a second. A reader that is slow to
-//! return, while many others read, has its records kept longer each time, until it finds them.
+//! A lookup does not mean that the records were sent: the response may be full or throttled, and a share group takes a few at
+//! a time. So an entry serves every offset that it holds, and is needed until a reader asks for the offset after it.
+//!
+//! Needed records are protected from eviction, and further reads wait for space. Three quarters of the cache are *leased* for
+//! as long as their readers usually take. The rest is protected for a second, so a reader that is slow or has gone away delays
+//! a fast one by no more than that. A slow reader waits for a lease, because it would lose its records without one.
 
-use std::collections::HashMap;
+#[cfg(test)]
+mod tests;
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+use std::ops::Range;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -23,29 +31,32 @@ use tokio::time::Instant;
 use crate::Key;
 
 /// Limit on the cached records of all readers, including reads in progress.
-pub(super) const BYTES_MAX: usize = 64 << 20;
+const BYTES_MAX: usize = 64 << 20;
+const LEASED_BYTES_MAX: usize = BYTES_MAX / 4 * 3;
+/// Bounds on the size of one remote read, whatever the reader requested.
+const READ_BYTES_MIN: usize = 64 << 10;
+const READ_BYTES_MAX: usize = 8 << 20;
 /// Limit on entries that are cached, awaited or remembered. Further readers must retry.
 const ENTRIES_MAX: usize = 4_000;
-/// Time for which records are protected from eviction, so that their reader can take them.
+/// Number of a partition's entries that a lookup examines. Those of different readers can overlap.
+const NEIGHBOURS_MAX: usize = 8;
+/// Time for which records without a lease are protected. A reader that takes longer is slow.
 const PROTECTED_FOR: Duration = Duration::from_secs(1);
-/// Time for which records stay cached if their space is not needed.
-const RETAINED_FOR: Duration = Duration::from_secs(10);
-/// Time for which a miss is remembered. Consumers may take five minutes between polls.
-const MISS_REMEMBERED_FOR: Duration = Duration::from_secs(300);
-/// Most doublings of `PROTECTED_FOR` and `RETAINED_FOR`, which gives about half a minute and five minutes.
-const MISSED_MAX: u32 = 5;
+/// Longest lease, so that a reader that repeats one fetch cannot hold the space.
+const LEASED_FOR_MAX: Duration = Duration::from_secs(60);
+/// Bounds on the time for which unused records stay cached. Consumers may take five minutes between polls.
+const RETAINED_FOR_MIN: Duration = Duration::from_secs(10);
+const RETAINED_FOR_MAX: Duration = Duration::from_secs(300);
 
-/// Cache key: a partition, an offset, and whether aborted transactions are needed.
+/// Cache key: a partition, whether aborted transactions are needed, and the first offset.
 ///
 /// The partition comes with its leader epoch, because a later leader may have other records at the same offset: after a mirror's
 /// truncation, or an unclean election.
-pub(super) type CacheKey = ((Key, LeaderEpoch), Offset, bool);
+pub(super) type CacheKey = ((Key, LeaderEpoch, bool), Offset);
 
 #[derive(Debug, Default)]
 pub(super) struct CacheEntries {
-    entries: HashMap<CacheKey, CacheEntry>,
-    /// Bytes of cached records, plus the space reserved by reads in progress.
-    bytes: usize,
+    entries: BTreeMap<CacheKey, CacheEntry>,
     /// Set while all entries are in use: none can be evicted before this time, unless one is released.
     full_until: Option<Instant>,
 }
@@ -53,21 +64,39 @@ pub(super) struct CacheEntries {
 #[derive(Debug)]
 struct CacheEntry {
     state: State,
-    /// Time from which the entry may be evicted.
-    protected_until: Instant,
-    /// Time at which the entry expires.
-    until: Instant,
-    is_taken: bool,
-    /// Number of times that the entry was evicted before its reader returned.
-    missed: u32,
+    /// Size of the records, or of the space reserved for them.
+    bytes: usize,
+    /// From the highest offset that was looked up to the end of the records. Empty until they arrive.
+    unread: Range<Offset>,
+    /// Whether a reader has asked for the offset after the records.
+    is_passed: bool,
+    /// Whether the local log follows, in which case no lookup will pass the entry.
+    is_last: bool,
+    is_leased: bool,
+    /// Time that the reader has recently taken for an entry.
+    pace: Duration,
+    arrived_at: Instant,
+    /// Time of the arrival, or of the last lookup at a higher offset.
+    advanced_at: Instant,
+    /// Time of the arrival, or of the last lookup.
+    used_at: Instant,
 }
 
 #[derive(Debug)]
 enum State {
     Awaited,
-    Cached { batches: RemoteBatches, next_offset: Offset },
+    Cached(RemoteBatches),
     Failed(Failed),
-    Missed,
+    /// Remains so that a reader that returns is known to be slow.
+    Evicted,
+}
+
+/// The limits of a read that may start.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Reservation {
+    pub(super) max_bytes: usize,
+    /// See [`remote_store::ReadRequest`].
+    pub(super) read_ahead_among: Option<usize>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -88,6 +117,8 @@ pub(super) enum ReadResult {
     Cached {
         batches: RemoteBatches,
         next_offset: Offset,
+        /// Whether `next_offset` is in the local log.
+        is_last: bool,
     },
     Failed(Failed),
 }
@@ -95,12 +126,12 @@ pub(super) enum ReadResult {
 /// The result of a cache lookup.
 #[derive(Debug)]
 pub(super) enum Found {
+    /// The entry is now awaited, and the caller must read it.
     Nothing,
-    InFlight,
-    Cached {
-        batches: RemoteBatches,
-        next_offset: Offset,
-    },
+    /// The read is in progress, or cannot start yet.
+    Pending,
+    /// The batches may begin before the offset.
+    Cached { batches: RemoteBatches, next_offset: Offset },
     /// Never `Transient`.
     Failed(Failed),
 }
@@ -108,297 +139,195 @@ pub(super) enum Found {
 impl ReadResult {
     pub(super) fn nothing(next_offset: Offset) -> Self {
         let slice = LogSlice::of_bytes(Bytes::new());
-        Self::Cached { batches: RemoteBatches { slice, aborted_transactions: Vec::new() }, next_offset }
+        Self::Cached {
+            batches: RemoteBatches { slice, aborted_transactions: Vec::new() },
+            next_offset,
+            is_last: true,
+        }
     }
 }
 
 impl CacheEntry {
-    fn new(state: State, missed: u32, now: Instant) -> Self {
-        let times = 1 << missed.min(MISSED_MAX);
+    fn awaited(offset: Offset, pace: Duration, now: Instant) -> Self {
         Self {
-            state,
-            protected_until: now + PROTECTED_FOR * times,
-            until: now + RETAINED_FOR * times,
-            is_taken: false,
-            missed,
+            state: State::Awaited,
+            bytes: 0,
+            unread: offset..offset,
+            is_passed: false,
+            is_last: false,
+            is_leased: false,
+            pace,
+            arrived_at: now,
+            advanced_at: now,
+            used_at: now,
         }
     }
 
-    fn len(&self) -> usize {
-        match &self.state {
-            State::Cached { batches, .. } => batches.slice.len(),
-            _ => 0,
-        }
+    fn retained_for(&self) -> Duration {
+        (self.pace * 4).clamp(RETAINED_FOR_MIN, RETAINED_FOR_MAX)
     }
 
-    fn is_old(&self, now: Instant) -> bool {
-        matches!(self.state, State::Cached { .. } | State::Missed) && self.until <= now
+    /// Returns the time from which the records may be evicted, or `None` if there are none.
+    fn protected_until(&self) -> Option<Instant> {
+        let lease = if self.is_last { self.pace + PROTECTED_FOR } else { self.retained_for() };
+        matches!(self.state, State::Cached(_)).then(|| match (self.is_passed, self.is_leased) {
+            (true, _) => self.arrived_at,
+            (false, true) => (self.used_at + lease).min(self.arrived_at + LEASED_FOR_MAX),
+            (false, false) => self.arrived_at + PROTECTED_FOR,
+        })
+    }
+
+    fn is_protected(&self, now: Instant) -> bool {
+        matches!(self.state, State::Awaited) || self.protected_until().is_some_and(|until| now < until)
+    }
+
+    fn is_expired(&self, now: Instant) -> bool {
+        match self.state {
+            State::Cached(_) => !self.is_protected(now) && self.advanced_at + self.retained_for() <= now,
+            State::Evicted => self.is_passed || self.used_at + RETAINED_FOR_MAX <= now,
+            State::Awaited | State::Failed(_) => false,
+        }
     }
 }
 
 impl CacheEntries {
-    pub(super) fn lookup_entry(&mut self, cache_key: &CacheKey, now: Instant) -> Found {
-        let Some(cached) = self.entries.get_mut(cache_key) else { return Found::Nothing };
-        match &cached.state {
-            State::Missed => Found::Nothing,
-            State::Awaited | State::Failed(Failed::Transient) => Found::InFlight,
-            State::Failed(failed) => Found::Failed(*failed),
-            State::Cached { batches, next_offset } => {
-                // An entry that was missed before stays protected: other readers use it too, or the same
-                // lookup is repeated.
-                if cached.missed == 0 && !cached.is_taken {
-                    cached.protected_until = now;
-                    self.full_until = None;
+    /// Returns the records at the key's offset, and whether the lookup has released the entry before them.
+    pub(super) fn lookup(&mut self, cache_key: CacheKey, now: Instant) -> (Found, bool) {
+        let (log, offset) = cache_key;
+        let (mut found, mut has_released, mut pace) = (None, false, Duration::ZERO);
+        let neighbours =
+            self.entries.range_mut((log, Offset(i64::MIN))..=cache_key).rev().take(NEIGHBOURS_MAX);
+        for ((_, start), entry) in neighbours.filter(|(_, entry)| offset <= entry.unread.end) {
+            let holds_offset = offset < entry.unread.end || offset == *start;
+            match &entry.state {
+                State::Awaited | State::Failed(Failed::Transient) => found = Some(Found::Pending),
+                State::Failed(failed) => found = Some(Found::Failed(*failed)),
+                State::Cached(_) if holds_offset && found.is_some() => {}
+                State::Cached(batches) if holds_offset => {
+                    found = Some(Found::Cached { batches: batches.clone(), next_offset: entry.unread.end });
+                    entry.used_at = now;
+                    if offset > entry.unread.start {
+                        (entry.unread.start, entry.advanced_at) = (offset, now);
+                    }
                 }
-                cached.is_taken = true;
-                Found::Cached { batches: batches.clone(), next_offset: *next_offset }
+                State::Cached(_) | State::Evicted if entry.is_passed => {}
+                State::Cached(_) | State::Evicted => {
+                    (entry.is_passed, has_released, self.full_until) = (true, true, None);
+                    pace = pace.max(entry.pace / 2).max(now - entry.arrived_at);
+                }
             }
         }
+        let found = found.unwrap_or_else(|| {
+            if self.entries.len() >= ENTRIES_MAX && !self.free_entries(now) {
+                return Found::Pending;
+            }
+            self.entries.insert(cache_key, CacheEntry::awaited(offset, pace, now));
+            Found::Nothing
+        });
+        (found, has_released)
     }
 
-    /// Marks an entry as awaited and returns whether the caller should read it. Returns false if the entry
-    /// exists or the cache is full.
-    pub(super) fn expect(&mut self, cache_key: CacheKey, now: Instant) -> bool {
-        let missed = match self.entries.get(&cache_key) {
-            Some(CacheEntry { state: State::Missed, missed, .. }) => *missed,
-            Some(_) => return false,
-            None => 0,
-        };
-        if self.entries.len() >= ENTRIES_MAX && !self.free_entry(now) {
-            return false;
-        }
-        self.entries.insert(cache_key, CacheEntry::new(State::Awaited, missed, now));
-        true
-    }
-
-    /// Tries to free an entry and returns whether there is space for another. This takes several full scans,
-    /// so after a failure it is skipped until something may have changed.
-    fn free_entry(&mut self, now: Instant) -> bool {
+    /// Removes entries and returns whether there is space for another. This takes full scans, so after a failure it is
+    /// skipped until something may have changed.
+    fn free_entries(&mut self, now: Instant) -> bool {
         if self.full_until.is_some_and(|until| now < until) {
             return false;
         }
-        self.evict_expired(now);
-        for missed_max in 1..=MISSED_MAX {
-            if self.entries.len() >= ENTRIES_MAX {
-                let is_of_use = |cached: &CacheEntry| {
-                    !matches!(cached.state, State::Missed) || cached.missed > missed_max
-                };
-                self.entries.retain(|_, cached| is_of_use(cached));
-            }
+        self.entries.retain(|_, entry| !entry.is_passed && !entry.is_expired(now));
+        if self.entries.len() >= ENTRIES_MAX {
+            self.entries
+                .retain(|_, entry| entry.is_protected(now) || matches!(entry.state, State::Failed(_)));
         }
-        if self.entries.len() < ENTRIES_MAX {
-            return true;
-        }
-        match self.oldest() {
-            Some((oldest, protected_until)) if protected_until <= now => {
-                self.remove(&oldest);
-                true
-            }
-            oldest => {
-                let later = now + PROTECTED_FOR;
-                self.full_until =
-                    Some(oldest.map_or(later, |(_, protected_until)| protected_until.min(later)));
-                false
-            }
-        }
+        self.full_until = (self.entries.len() >= ENTRIES_MAX).then(|| self.next_change(now));
+        self.full_until.is_none()
     }
 
-    /// Like [`CacheEntries::expect`], for prefetching. Succeeds only while the cache is less than half full.
-    pub(super) fn begin_prefetch(&mut self, cache_key: CacheKey, now: Instant) -> bool {
-        self.bytes < BYTES_MAX / 2 && self.entries.len() < ENTRIES_MAX / 2 && self.expect(cache_key, now)
+    /// Returns whether the reader of an awaited entry must pass [`Self::check_lease`] before it reserves space.
+    pub(super) fn is_slow(&self, cache_key: CacheKey) -> bool {
+        self.entries.get(&cache_key).is_some_and(|entry| entry.pace >= PROTECTED_FOR)
     }
 
-    /// Reserves space for a read of `bytes`. [`CacheEntries::complete_read`] releases it.
+    /// Checks that another lease is available.
     ///
     /// # Errors
-    /// There is no space. The value is the time to retry, unless a reader takes its records earlier.
-    pub(super) fn reserve(&mut self, bytes: usize, now: Instant) -> Result<(), Instant> {
-        while self.bytes > 0 && self.bytes + bytes > BYTES_MAX {
-            match self.oldest() {
-                Some((oldest, protected_until)) if protected_until <= now => self.evict(oldest, now),
-                Some((_, protected_until)) => return Err(protected_until),
-                None => return Err(now + PROTECTED_FOR),
-            }
-        }
-        self.bytes += bytes;
-        Ok(())
+    /// The time to retry, unless an entry is released earlier.
+    pub(super) fn check_lease(&self, now: Instant) -> Result<(), Instant> {
+        let leased = self.entries.values().filter(|entry| entry.is_leased && entry.is_protected(now));
+        // The minimum keeps small leases from using up the entries.
+        let bytes: usize = leased.map(|entry| entry.bytes.max(READ_BYTES_MIN)).sum();
+        if bytes < LEASED_BYTES_MAX { Ok(()) } else { Err(self.next_change(now)) }
     }
 
-    /// Stores the result of a read. `reserved_bytes` is the space that the read had reserved.
-    pub(super) fn complete_read(
+    /// Reserves space for an awaited entry: `max_bytes`, or less if there are many readers. `is_lease_awaited` leaves the next
+    /// lease to a slow reader.
+    ///
+    /// # Errors
+    /// There is no space. The value is the time to retry, unless an entry is released earlier.
+    pub(super) fn reserve(
         &mut self,
         cache_key: CacheKey,
-        reserved_bytes: usize,
-        read_result: ReadResult,
+        max_bytes: usize,
+        is_lease_awaited: bool,
         now: Instant,
-    ) {
-        let missed = self.remove(&cache_key).map_or(0, |cached| cached.missed);
-        let state = match read_result {
-            ReadResult::Cached { batches, next_offset } => State::Cached { batches, next_offset },
-            ReadResult::Failed(failed) => State::Failed(failed),
+    ) -> Result<Reservation, Instant> {
+        let readers = self.entries.values().filter(|entry| entry.is_protected(now)).count().max(1);
+        let max_bytes = max_bytes.min(LEASED_BYTES_MAX / readers).clamp(READ_BYTES_MIN, READ_BYTES_MAX);
+        let mut bytes = self.bytes();
+        if bytes + max_bytes > BYTES_MAX {
+            let is_evictable = |entry: &&mut CacheEntry| entry.bytes > 0 && !entry.is_protected(now);
+            let mut evictable: Vec<_> = self.entries.values_mut().filter(is_evictable).collect();
+            evictable.sort_by_key(|entry| Reverse((!entry.is_passed, entry.used_at)));
+            while bytes + max_bytes > BYTES_MAX {
+                let Some(entry) = evictable.pop() else { return Err(self.next_change(now)) };
+                bytes -= entry.bytes;
+                (entry.state, entry.bytes) = (State::Evicted, 0);
+            }
+            self.evict_expired(now);
+        }
+        let is_slow = self.is_slow(cache_key);
+        let is_leased = is_slow || !is_lease_awaited && self.check_lease(now).is_ok();
+        if let Some(entry) = self.entries.get_mut(&cache_key) {
+            (entry.bytes, entry.is_leased) = (max_bytes, is_leased);
+        }
+        // Chunks that were read ahead could expire before a slow reader reaches them.
+        Ok(Reservation { max_bytes, read_ahead_among: (!is_slow).then_some(readers) })
+    }
+
+    /// Stores the result of a read in place of its reservation.
+    pub(super) fn complete_read(&mut self, cache_key: CacheKey, read_result: ReadResult, now: Instant) {
+        let Some(entry) = self.entries.get_mut(&cache_key) else { return };
+        (entry.arrived_at, entry.advanced_at, entry.used_at) = (now, now, now);
+        (entry.bytes, entry.state) = match read_result {
+            ReadResult::Cached { batches, next_offset, is_last } => {
+                (entry.unread.end, entry.is_last) = (next_offset.max(entry.unread.start), is_last);
+                (batches.slice.len(), State::Cached(batches))
+            }
+            ReadResult::Failed(failed) => (0, State::Failed(failed)),
         };
-        let cached = CacheEntry::new(state, missed, now);
-        self.bytes = self.bytes.saturating_sub(reserved_bytes) + cached.len();
-        self.entries.insert(cache_key, cached);
     }
 
     /// Removes a failed entry once its retry delay has passed.
-    pub(super) fn forget(&mut self, cache_key: &CacheKey) {
-        self.remove(cache_key);
+    pub(super) fn forget(&mut self, cache_key: CacheKey) {
+        self.entries.remove(&cache_key);
+        self.full_until = None;
     }
 
     pub(super) fn evict_expired(&mut self, now: Instant) {
-        let old =
-            self.entries.iter().filter(|(_, cached)| cached.is_old(now)).map(|(cache_key, _)| *cache_key);
-        for cache_key in old.collect::<Vec<_>>() {
-            self.evict(cache_key, now);
-        }
-    }
-
-    /// Returns the cached entry that can be evicted first.
-    fn oldest(&self) -> Option<(CacheKey, Instant)> {
-        let here = self.entries.iter().filter(|(_, cached)| matches!(cached.state, State::Cached { .. }));
-        here.map(|(cache_key, cached)| (*cache_key, cached.protected_until))
-            .min_by_key(|(_, protected_until)| *protected_until)
-    }
-
-    /// Evicts an entry's records, but remembers if their reader missed them.
-    fn evict(&mut self, cache_key: CacheKey, now: Instant) {
-        let Some(cached) = self.remove(&cache_key) else { return };
-        if cached.len() > 0 && (!cached.is_taken || cached.missed > 0) {
-            let missed = CacheEntry::new(State::Missed, cached.missed + 1, now);
-            self.entries.insert(cache_key, CacheEntry { until: now + MISS_REMEMBERED_FOR, ..missed });
-        }
-    }
-
-    fn remove(&mut self, cache_key: &CacheKey) -> Option<CacheEntry> {
-        let cached = self.entries.remove(cache_key)?;
-        self.full_until = None;
-        self.bytes = self.bytes.saturating_sub(cached.len());
-        Some(cached)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use model::Uuid;
-
-    use super::*;
-
-    const MIB: usize = 1 << 20;
-
-    fn cache_key(reader: i64) -> CacheKey {
-        (((Uuid([1; 16]), 0), LeaderEpoch(0)), Offset(reader), false)
-    }
-
-    fn records(len: usize) -> ReadResult {
-        let slice = LogSlice::of_bytes(Bytes::from(vec![0; len]));
-        ReadResult::Cached {
-            batches: RemoteBatches { slice, aborted_transactions: Vec::new() },
-            next_offset: Offset(0),
-        }
-    }
-
-    fn is_cached(entries: &mut CacheEntries, reader: i64, now: Instant) -> bool {
-        matches!(entries.lookup_entry(&cache_key(reader), now), Found::Cached { .. })
-    }
-
-    /// Caches 1 MiB for a reader, if there is space.
-    fn start_read(entries: &mut CacheEntries, reader: i64, now: Instant) -> bool {
-        if entries.reserve(MIB, now).is_err() {
-            return false;
-        }
-        entries.complete_read(cache_key(reader), MIB, records(MIB), now);
-        assert!(entries.bytes <= BYTES_MAX);
-        true
-    }
-
-    #[test]
-    fn many_readers_get_their_records_although_half_disconnect() {
-        let (mut entries, mut now) = (CacheEntries::default(), Instant::now());
-        let begun = now;
-        (0..2_000).for_each(|reader| assert!(entries.expect(cache_key(reader), now)));
-        for reader in 0..2_000 {
-            while !start_read(&mut entries, reader, now) {
-                now += Duration::from_millis(100);
+        self.entries.retain(|_, entry| {
+            if entry.is_expired(now) {
+                (entry.state, entry.bytes) = (State::Evicted, 0);
             }
-            if reader % 2 == 0 {
-                assert!(is_cached(&mut entries, reader, now), "reader {reader}");
-            }
-        }
-        assert!(now - begun < Duration::from_secs(20), "{:?}", now - begun);
-        now += RETAINED_FOR;
-        entries.evict_expired(now);
-        assert_eq!(entries.bytes, 0);
-        assert!(entries.expect(cache_key(9_999), now));
+            !entry.is_expired(now)
+        });
     }
 
-    #[test]
-    fn slow_reader_eventually_gets_its_records_under_cache_pressure() {
-        let (mut entries, mut now) = (CacheEntries::default(), Instant::now());
-        let mut others = 1..;
-        let mut reads = 0;
-        loop {
-            if is_cached(&mut entries, 0, now) {
-                break;
-            }
-            if entries.expect(cache_key(0), now) {
-                reads += 1;
-                while !start_read(&mut entries, 0, now) {
-                    now += Duration::from_millis(100);
-                }
-            }
-            // The slow reader spends five seconds on other records, while the other readers fill the cache.
-            for _ in 0..50 {
-                now += Duration::from_millis(100);
-                for other in others.by_ref().take(100) {
-                    if !entries.expect(cache_key(other), now) || !start_read(&mut entries, other, now) {
-                        entries.forget(&cache_key(other));
-                        break;
-                    }
-                    assert!(is_cached(&mut entries, other, now));
-                }
-            }
-        }
-        assert!((2..=4).contains(&reads), "{reads}");
+    fn bytes(&self) -> usize {
+        self.entries.values().map(|entry| entry.bytes).sum()
     }
 
-    #[test]
-    fn abandoned_entries_are_reused() {
-        let (mut entries, now) = (CacheEntries::default(), Instant::now());
-        for reader in 0..ENTRIES_MAX as i64 {
-            assert!(entries.expect(cache_key(reader), now));
-            assert_eq!(entries.reserve(100, now), Ok(()));
-            entries.complete_read(cache_key(reader), 100, records(100), now);
-        }
-        assert!(!entries.expect(cache_key(-1), now), "they have just come");
-        assert!(entries.expect(cache_key(-1), now + PROTECTED_FOR));
-        assert!(!entries.begin_prefetch(cache_key(-2), now + PROTECTED_FOR), "nobody has asked for it");
-    }
-
-    #[test]
-    fn readers_are_rejected_while_all_entries_are_in_flight() {
-        let (mut entries, now) = (CacheEntries::default(), Instant::now());
-        (0..ENTRIES_MAX as i64).for_each(|reader| assert!(entries.expect(cache_key(reader), now)));
-        assert!(!entries.expect(cache_key(-1), now));
-        assert!(entries.full_until.is_some_and(|until| until > now), "the cache stays marked as full");
-        entries.forget(&cache_key(0));
-        assert!(entries.expect(cache_key(-1), now));
-        assert!(!entries.expect(cache_key(-2), now));
-        entries.complete_read(cache_key(1), 0, records(1), now);
-        assert!(!entries.expect(cache_key(-2), now), "its reader has not seen it");
-        assert!(is_cached(&mut entries, 1, now));
-        assert!(entries.expect(cache_key(-2), now));
-    }
-
-    #[test]
-    fn read_larger_than_the_cache_runs_alone() {
-        let (mut entries, now) = (CacheEntries::default(), Instant::now());
-        assert!(entries.expect(cache_key(1), now));
-        assert_eq!(entries.reserve(2 * BYTES_MAX, now), Ok(()));
-        assert!(entries.reserve(1, now).is_err());
-        entries.complete_read(cache_key(1), 2 * BYTES_MAX, records(3), now);
-        assert_eq!(entries.bytes, 3);
-        assert!(is_cached(&mut entries, 1, now));
+    /// Returns the earliest time at which a protection can end, including that of records yet to arrive.
+    fn next_change(&self, now: Instant) -> Instant {
+        let ends = self.entries.values().filter_map(CacheEntry::protected_until).filter(|until| now < *until);
+        ends.fold(now + PROTECTED_FOR, Instant::min)
     }
 }

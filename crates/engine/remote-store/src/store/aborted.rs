@@ -32,19 +32,14 @@ const ENTRY_BYTES: usize = 256;
 pub(super) type PieceKey = (Uuid, Offset, Offset);
 
 impl Inner {
-    /// Adds the aborted transactions to `read`, whose records come from the first of `pieces`.
+    /// Adds to `read` the aborted transactions whose markers are in the `later` pieces.
     pub(super) async fn find_aborted(
         self: &Arc<Self>,
         partition: &TopicIdPartition,
-        pieces: &[Piece],
+        later: &[Piece],
         from: Offset,
         read: &mut RemoteRead,
     ) -> Result<(), RemoteError> {
-        let Some((own, later)) = pieces.split_first() else { return Ok(()) };
-        if has_aborted(&own) {
-            let indexes = self.indexes(partition, &own.segment).wait().await?;
-            add(&indexes.aborted, own, from, read);
-        }
         let mut later = later.iter().filter(has_aborted);
         let (mut in_flight, mut at_once) = (VecDeque::new(), 1);
         while !read.is_aborted_complete {
@@ -113,7 +108,7 @@ fn retain_spanning(aborted: &[AbortedTxn], piece: &Piece) -> Arc<[AbortedTxn]> {
 }
 
 /// Adds the transactions that overlap the records in `read`.
-fn add(aborted: &[AbortedTxn], piece: &Piece, from: Offset, read: &mut RemoteRead) {
+pub(super) fn add(aborted: &[AbortedTxn], piece: &Piece, from: Offset, read: &mut RemoteRead) {
     for it in aborted.iter().filter(|it| is_of(piece, it)) {
         if it.last_offset >= from && it.first_offset < read.next_offset {
             read.aborted.push(*it);

@@ -43,7 +43,7 @@ impl RemoteStore {
                 && let Some(mut read) = self.read_piece(partition, piece, following, request).await?
             {
                 if request.with_aborted {
-                    self.inner.find_aborted(partition, left, request.from, &mut read).await?;
+                    self.inner.find_aborted(partition, following, request.from, &mut read).await?;
                 }
                 return Ok(read);
             }
@@ -59,13 +59,17 @@ impl RemoteStore {
         following: &[Piece],
         request: ReadRequest,
     ) -> Result<Option<RemoteRead>, RemoteError> {
-        let mut reader = SegmentReader::new(&self.inner, partition, &piece.segment, following);
-        // Start all loads that are certain to be needed before awaiting any. A reader that starts at the
-        // first record needs the index for its second read.
-        let indexes = self.inner.indexes(partition, &piece.segment);
+        // Start all loads that are certain to be needed before awaiting any.
         if request.with_aborted {
             self.inner.prefetch_aborted(partition, following);
         }
+        let ahead = request.read_ahead_among.map_or(0, |readers| self.inner.read_ahead_chunks(readers));
+        if ahead == 0 {
+            return self.inner.read_exactly(partition, piece, request).await;
+        }
+        let mut reader = SegmentReader::new(&self.inner, partition, &piece.segment, following, ahead);
+        // A reader that starts at the first record needs the index for its second read.
+        let indexes = self.inner.indexes(partition, &piece.segment);
         let from = request.from.max(piece.start);
         let mut position = 0;
         if from > piece.segment.start_offset {
@@ -83,14 +87,20 @@ impl RemoteStore {
         // The index may point up to this many bytes before the offset.
         let before = clamp::size(INTERVAL_BYTES);
         let bytes_max = request.max_bytes.saturating_add(before);
-        let mut needed = 1;
+        let (start, mut needed) = (position, 1);
         while position < reader.size {
             let bytes = reader.read(position, needed, bytes_max).await?;
             let selected = select(&bytes, reader.size - position, &wanted);
             match selected.map_err(|reason| reader.damaged(position, bytes.len(), reason))? {
                 Selected::Records { range, next_offset } => {
-                    let records = bytes.slice(range);
-                    return Ok(Some(RemoteRead { records, next_offset, ..RemoteRead::default() }));
+                    reader.release(start..position + range.end as u64);
+                    let mut read =
+                        RemoteRead { records: bytes.slice(range), next_offset, ..RemoteRead::default() };
+                    if request.with_aborted && !piece.segment.is_txn_index_empty {
+                        let indexes = self.inner.indexes(partition, &piece.segment).wait().await?;
+                        super::aborted::add(&indexes.aborted, piece, from, &mut read);
+                    }
+                    return Ok(Some(read));
                 }
                 Selected::More { at, needed: more } => (position, needed) = (position + at as u64, more),
                 Selected::Nothing => break,

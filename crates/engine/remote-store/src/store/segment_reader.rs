@@ -1,10 +1,12 @@
 //! Reads a `.log` object in chunks of 1 MiB that are shared between readers.
 //!
-//! For a sequential reader, the next chunks are prefetched, including those of the following segments.
+//! For a sequential reader, the next chunks are prefetched, including those of the following segments. The readers divide
+//! the cache among them and release the chunks that they have passed, so that read-ahead does not evict unread chunks.
 
+use std::ops::Range;
 use std::sync::Arc;
 
-use bytes::{Bytes, BytesMut};
+use bytes::Bytes;
 use model::{Offset, clamp};
 use object_store::path::Path;
 
@@ -12,14 +14,17 @@ use super::Inner;
 use super::names::LOG;
 use crate::cache::Found;
 use crate::error::RemoteError;
+use crate::indexes::INTERVAL_BYTES;
 use crate::remote_log::Piece;
 use crate::segment::RemoteSegment;
 use crate::topic_id_partition::TopicIdPartition;
 
 const CHUNK_BYTES: u64 = 1 << 20;
-/// Number of chunks read ahead for a sequential reader. A new reader gets `INITIAL_READ_AHEAD_CHUNKS`.
-const READ_AHEAD_CHUNKS: usize = 8;
+/// Most chunks read ahead for a sequential reader. A new reader gets `INITIAL_READ_AHEAD_CHUNKS`.
+const READ_AHEAD_CHUNKS_MAX: usize = 8;
 const INITIAL_READ_AHEAD_CHUNKS: usize = 1;
+/// Chunks of a reader's share that are not for read-ahead: the two that a batch may span, and a spare one for new readers.
+const RESERVED_CHUNKS: usize = 3;
 
 pub(super) struct SegmentReader<'a> {
     inner: &'a Arc<Inner>,
@@ -27,6 +32,7 @@ pub(super) struct SegmentReader<'a> {
     segment: &'a Arc<RemoteSegment>,
     /// The pieces that follow this segment.
     following: &'a [Piece],
+    read_ahead_chunks: usize,
     has_guessed: bool,
     path: Path,
     pub(super) size: u64,
@@ -38,9 +44,10 @@ impl<'a> SegmentReader<'a> {
         partition: &'a TopicIdPartition,
         segment: &'a Arc<RemoteSegment>,
         following: &'a [Piece],
+        read_ahead_chunks: usize,
     ) -> Self {
         let (path, size) = (inner.path_of(partition, segment, LOG), segment.size_bytes.into());
-        Self { inner, partition, segment, following, has_guessed: false, path, size }
+        Self { inner, partition, segment, following, read_ahead_chunks, has_guessed: false, path, size }
     }
 
     /// Prefetches the chunks that would hold `offset` if all records had the same size. Used while waiting
@@ -71,7 +78,7 @@ impl<'a> SegmentReader<'a> {
         let (first, last) = (position / CHUNK_BYTES, (needed_end - 1) / CHUNK_BYTES);
         let reads_on = !self.has_guessed && self.cached(first).is_some();
         let chunks: Vec<_> = (first..=last).map(|number| self.chunk(number)).collect();
-        let ahead = if reads_on { READ_AHEAD_CHUNKS } else { INITIAL_READ_AHEAD_CHUNKS };
+        let ahead = if reads_on { self.read_ahead_chunks } else { INITIAL_READ_AHEAD_CHUNKS };
         self.inner.prefetch_chunks(self.partition, self.chunks_from(last + 1).take(ahead));
         let skipped = clamp::size(position % CHUNK_BYTES);
         let (mut parts, mut len) = (Vec::with_capacity(chunks.len() + 1), 0);
@@ -89,12 +96,42 @@ impl<'a> SegmentReader<'a> {
             (len, next) = (len + part.len(), next + 1);
             parts.push(part);
         }
-        if let [part] = &*parts {
-            return Ok(part.clone());
+        Ok(join(&parts))
+    }
+
+    /// Returns exactly these bytes. Uses the chunks that were read ahead earlier, and downloads the rest without caching it.
+    pub(super) async fn read_range(
+        &self,
+        Range { mut start, end }: Range<u64>,
+    ) -> Result<Bytes, RemoteError> {
+        let mut parts = Vec::new();
+        while start < end {
+            let skipped = clamp::size(start % CHUNK_BYTES);
+            let mut part = match self.cached(start / CHUNK_BYTES).filter(|chunk| skipped < chunk.len()) {
+                Some(chunk) => chunk.slice(skipped..),
+                None => {
+                    let _permit = self.inner.reads.acquire().await;
+                    self.inner.objects.read(&self.path, start..end, self.size).await?
+                }
+            };
+            part.truncate(clamp::size(end - start));
+            start += part.len() as u64;
+            parts.push(part);
         }
-        let mut all = BytesMut::with_capacity(len);
-        parts.iter().for_each(|part| all.extend_from_slice(part));
-        Ok(all.freeze())
+        Ok(join(&parts))
+    }
+
+    /// Evicts the chunks of the bytes that were `read`, except those that the next read needs.
+    pub(super) fn release(&self, read: Range<u64>) {
+        let end = if read.end < self.size {
+            // The next read begins at an index entry.
+            read.end.saturating_sub(INTERVAL_BYTES) / CHUNK_BYTES
+        } else {
+            self.size.div_ceil(CHUNK_BYTES)
+        };
+        for number in read.start.saturating_sub(INTERVAL_BYTES) / CHUNK_BYTES..end {
+            self.inner.chunks.forget(&key(self.segment, number));
+        }
     }
 
     /// Returns the error for bytes that are not valid batches. Evicts their chunks, so that the next read
@@ -124,12 +161,25 @@ impl<'a> SegmentReader<'a> {
     }
 }
 
+fn join(parts: &[Bytes]) -> Bytes {
+    match parts {
+        [part] => part.clone(),
+        _ => parts.concat().into(),
+    }
+}
+
 fn key(segment: &RemoteSegment, number: u64) -> (model::Uuid, u32) {
     // A segment has at most 4 GiB.
     (segment.id, u32::try_from(number).unwrap_or(u32::MAX))
 }
 
 impl Inner {
+    /// Returns how many chunks each of `readers` may read ahead.
+    pub(super) fn read_ahead_chunks(&self, readers: usize) -> usize {
+        let share = self.chunks.bytes_max / clamp::size(CHUNK_BYTES) / readers.max(1);
+        share.saturating_sub(RESERVED_CHUNKS).min(READ_AHEAD_CHUNKS_MAX)
+    }
+
     fn chunk(
         self: &Arc<Self>,
         partition: &TopicIdPartition,

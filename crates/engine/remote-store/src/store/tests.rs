@@ -55,7 +55,7 @@ fn log_of(segments: &[&RemoteSegment]) -> RemoteLog {
 }
 
 fn read(from: i64, max_bytes: usize) -> ReadRequest {
-    ReadRequest { from: Offset(from), max_bytes, with_aborted: true }
+    ReadRequest { from: Offset(from), max_bytes, read_ahead_among: Some(1), with_aborted: true }
 }
 
 /// A segment of `batches` batches of a thousand records each, with its bytes.

@@ -47,7 +47,7 @@ impl RemoteStore {
         timestamp: i64,
         from: Offset,
     ) -> Result<Option<TimestampOffset>, RemoteError> {
-        let reader = SegmentReader::new(&self.inner, partition, &piece.segment, &[]);
+        let reader = SegmentReader::new(&self.inner, partition, &piece.segment, &[], 1);
         let indexes = self.inner.indexes(partition, &piece.segment).wait().await?;
         let mut position = indexes.position_of_timestamp(timestamp).max(indexes.position_of(from));
         // One batch at a time.

@@ -154,20 +154,23 @@ impl Run {
         let (Some(start), Some(end)) = (log.start_offset(), log.end_offset()) else { return };
         let from = start.0 + self.random.below(end.0 - start.0);
         let max_bytes = self.random.below(3_000_000) as usize;
-        let read = match self.store.read(&partition(), &log, read(from, max_bytes)).await {
+        let read_ahead_among = (self.random.below(2) == 0).then_some(1);
+        let request = crate::ReadRequest { read_ahead_among, ..read(from, max_bytes) };
+        let read = match self.store.read(&partition(), &log, request).await {
             Ok(read) => read,
             Err(error) => return assert!(error.is_temporary(), "{error}"),
         };
         let first = self.flat.batches.iter().position(|it| it.next_offset > from).unwrap();
-        let (mut len, mut next_offset) = (0, from);
+        let (mut len, mut last_at, mut next_offset) = (0, 0, from);
         for batch in &self.flat.batches[first..] {
             if len == read.records.len() {
                 break;
             }
             assert!(read.records[len..].starts_with(&batch.bytes), "at offset {}", batch.base_offset);
-            (len, next_offset) = (len + batch.bytes.len(), batch.next_offset);
+            (len, last_at, next_offset) = (len + batch.bytes.len(), len, batch.next_offset);
         }
-        assert!(len > 0 && (len <= max_bytes || len == self.flat.batches[first].bytes.len()));
+        let last_at_max = if read_ahead_among.is_some() { 0 } else { crate::indexes::INTERVAL_BYTES };
+        assert!(len > 0 && (len <= max_bytes || last_at as u64 <= last_at_max));
         assert_eq!(read.next_offset.0, next_offset);
         let is_met = |it: &&AbortedTxn| {
             let is_remote = read.is_aborted_complete || it.last_offset < end;

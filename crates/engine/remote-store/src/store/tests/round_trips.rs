@@ -34,6 +34,7 @@ struct InRounds {
     round: watch::Sender<u64>,
     /// The names of the objects that were read.
     asked: Mutex<Vec<String>>,
+    downloaded_bytes: Mutex<u64>,
 }
 
 impl InRounds {
@@ -83,7 +84,9 @@ impl ObjectStore for InRounds {
         self.asked.lock().push(location.to_string());
         let mut round = self.round.subscribe();
         drop(round.changed().await);
-        self.inner.get_opts(location, options).await
+        let found = self.inner.get_opts(location, options).await?;
+        *self.downloaded_bytes.lock() += found.range.end - found.range.start;
+        Ok(found)
     }
 
     async fn put_opts(&self, location: &Path, payload: PutPayload, opts: PutOptions) -> Result<PutResult> {
@@ -155,7 +158,8 @@ impl Copied {
     /// Opens the store with cold caches, like a broker that has just started.
     async fn open(&self, index_cache_bytes: usize) -> (Arc<InRounds>, RemoteStore) {
         let (inner, round) = (Arc::clone(&self.objects), watch::Sender::new(0));
-        let objects = Arc::new(InRounds { inner, round, asked: Mutex::default() });
+        let objects =
+            Arc::new(InRounds { inner, round, asked: Mutex::default(), downloaded_bytes: Mutex::default() });
         let options = StoreOptions { index_cache_bytes, ..StoreOptions::new("", "cluster") };
         let store = RemoteStore::over(Arc::clone(&objects) as _, &options);
         objects.count(store.check()).await.0.unwrap();
@@ -238,7 +242,7 @@ async fn within_a_long_transaction_the_indexes_of_later_segments_are_not_loaded_
     };
     let copied = Copied::new(&(0..SEGMENTS).map(segment).collect::<Vec<_>>()).await;
     // The cache holds about fifteen indexes: more than are read ahead, and fewer than the transaction spans.
-    let (objects, store) = copied.open(5_000).await;
+    let (objects, store) = copied.open(6_700).await;
     let (mut next, mut most) = (0, 0);
     while next < SEGMENTS * 2_000 {
         let (found, round_trips) = copied.read((&objects, &store), read(next, 1)).await;
@@ -252,4 +256,42 @@ async fn within_a_long_transaction_the_indexes_of_later_segments_are_not_loaded_
     assert!(most <= 10, "{most} round trips for one read");
     let asked = objects.take_asked(".indexes");
     assert!(asked <= 3 * SEGMENTS as usize, "{asked} requests for {SEGMENTS} indexes");
+}
+
+#[tokio::test]
+async fn interleaved_readers_download_each_byte_once() {
+    for (readers, batches) in [(12, 100), (100, 15)] {
+        // Each reader has a segment of its own.
+        let copied = Copied::new(&vec![(vec![100_000; batches], vec![]); readers]).await;
+        let (objects, store) = copied.open(MIB).await;
+        let mut left: Vec<_> =
+            copied.log.pieces().iter().map(|it| (log_of(&[&it.segment]), it.start)).collect();
+        let mut delivered = 0;
+        while !left.is_empty() {
+            for (log, next) in &mut left {
+                let request = ReadRequest { read_ahead_among: Some(readers), ..read(next.0, MIB / 2) };
+                let found = objects.count(store.read(&partition(), log, request)).await.0.unwrap();
+                (*next, delivered) = (found.next_offset, delivered + found.records.len() as u64);
+                objects.answer().await;
+            }
+            left.retain(|(log, next)| Some(*next) < log.end_offset());
+        }
+        let downloaded = *objects.downloaded_bytes.lock();
+        assert!(downloaded <= delivered + delivered / 100, "{readers} readers: {downloaded} for {delivered}");
+    }
+}
+
+#[tokio::test]
+async fn index_that_does_not_fit_the_cache_is_loaded_once_for_each_part() {
+    let copied = Copied::new(&[(vec![70_000; 700], vec![aborted(100_500, 400_000, 400_001)])]).await;
+    let (objects, store) = copied.open(12_000).await;
+    let mut next = 0;
+    while next < 700_000 {
+        let request = ReadRequest { read_ahead_among: None, ..read(next, MIB / 4) };
+        let (found, _) = copied.read((&objects, &store), request).await;
+        assert!(found.records.starts_with(&next.to_be_bytes()));
+        assert_eq!(found.aborted.len(), usize::from(found.next_offset.0 > 100_500 && next <= 400_000));
+        next = found.next_offset.0;
+    }
+    assert_eq!(objects.take_asked(".indexes"), 7, "55 MB have seven parts");
 }
