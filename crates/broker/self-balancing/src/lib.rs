@@ -8,6 +8,8 @@
 //!
 //! Everything that must last is in the metadata, so a new active controller simply plans again. The driver runs on the serving
 //! runtime and plans on a blocking thread. While there is nothing to do, it sleeps until the metadata changes.
+//!
+//! Every broker also reports the moves to it that have stalled, whoever started them.
 
 mod collector;
 mod driver;
@@ -16,6 +18,7 @@ mod planning;
 mod progress;
 mod requests;
 mod situation;
+mod stalled_moves;
 #[cfg(test)]
 mod tests;
 
@@ -24,6 +27,8 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 
 use config::{CONTROLLER, Value, broker_value, keys};
+use findings::Finding;
+use futures_util::future::BoxFuture;
 use membership::Membership;
 use membership::disk_usage::{DiskUsage, Sizes};
 use metadata::{ConfigResourceKind, MetadataDelta, MetadataImage, PartitionImage};
@@ -31,7 +36,7 @@ use metric_catalog::Collector;
 use model::BrokerId;
 use network::file_work;
 use node::api::Api;
-use node::service::{Service, Tasks};
+use node::service::{Service, Tasks, Tick};
 use node::{Node, clock};
 use parking_lot::Mutex;
 use protocol::balancing::BalancingResponse;
@@ -40,6 +45,9 @@ use tokio::sync::{Notify, Semaphore};
 use planning::{Goals, Plan};
 use progress::Progress;
 use situation::{Downtimes, Settings, Situation};
+use stalled_moves::IncomingMoves;
+
+const MOVE_SAMPLE_TICKS: u32 = 5;
 
 #[derive(Debug)]
 pub struct Balancing {
@@ -55,6 +63,7 @@ pub struct Balancing {
     /// Allows one change at a time, from its validation to its audit entry.
     changing: Arc<Semaphore>,
     moves_started: AtomicU64,
+    incoming_moves: Mutex<IncomingMoves>,
 }
 
 /// What the driver knows beyond the metadata. It is empty while the driver is idle.
@@ -85,6 +94,7 @@ impl Balancing {
             planning: Arc::new(Semaphore::new(1)),
             changing: Arc::new(Semaphore::new(1)),
             moves_started: AtomicU64::new(0),
+            incoming_moves: Mutex::default(),
         })
     }
 
@@ -155,6 +165,17 @@ impl Service for Balancing {
         if self.node.config.has_role(CONTROLLER) {
             self.node.spawn_until_shutdown("balancing", Arc::clone(&self), driver::run);
         }
+    }
+
+    fn tick(&self, tick: Tick) -> BoxFuture<'_, ()> {
+        if tick.every(MOVE_SAMPLE_TICKS) {
+            self.incoming_moves.lock().sample(&self.node, clock::monotonic());
+        }
+        Box::pin(async {})
+    }
+
+    fn findings(&self) -> Vec<Finding> {
+        self.incoming_moves.lock().finding(self.node.node_id).into_iter().collect()
     }
 
     fn collector(self: Arc<Self>) -> Option<Box<dyn Collector>> {

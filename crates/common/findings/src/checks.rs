@@ -197,6 +197,8 @@ checks! {
             "0m",
             "Replicas repeatedly leave the ISRs of {{ $labels.instance }}"
         );
+    MOVE_STALLED = "KafkaMoveStalled", Warning, Partitions,
+        "Check the logs and disks of this broker and the partition's leader, the network between them, and the leader's leader.replication.throttled.rate. `ottla partition moves` lists the moves.";
     RACK_VIOLATION = "KafkaRackViolation", Warning, Partitions,
         "Move a replica to an unused rack with `ottla partition move`.";
     MIN_ISR_TOO_HIGH = "KafkaMinIsrTooHigh", Warning, Partitions,
