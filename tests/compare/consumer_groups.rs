@@ -1,4 +1,4 @@
-//! ConsumerGroupHeartbeat (KIP-848): invalid requests, and members with a wrong identity or epoch.
+//! ConsumerGroupHeartbeat (KIP-848): invalid requests, members with a wrong identity or epoch, and a rebalance.
 
 use model::ErrorCode;
 use protocol::messages::consumer_group_describe::ConsumerGroupDescribeRequest;
@@ -10,6 +10,7 @@ use protocol::messages::offset_commit::{
 };
 use protocol::messages::offset_fetch::{OffsetFetchRequest, OffsetFetchRequestGroup};
 
+use super::alter_configs::{SET, describe, incremental};
 use super::create_topics::create;
 use super::group_members;
 use super::pair::Pair;
@@ -36,6 +37,7 @@ pub(super) fn cases(pair: &mut Pair) {
     offsets(pair);
     classic_requests(pair);
     a_full_group(pair);
+    rebalance(pair);
 }
 
 fn join(group: &str, member_id: &str) -> ConsumerGroupHeartbeatRequest {
@@ -295,4 +297,42 @@ fn a_full_group(pair: &mut Pair) {
         pair.settle(member_id, VERSION, &join("full", member_id), |answer| answer.error_code == 0);
     }
     pair.ask_all("one too many", |_, _| join("full", "d"));
+}
+
+/// Describes a group after each step of a rebalance. A partition keeps its owner until the revocation is confirmed.
+fn rebalance(pair: &mut Pair) {
+    const GROUP_RESOURCE: i8 = 32;
+    let group = "rebalancing";
+    let at_once = [
+        ("consumer.assignment.interval.ms", SET, Some("0")),
+        ("consumer.assignor.offload.enable", SET, Some("false")),
+    ];
+    pair.ask("assignments without delay", 1, |_| incremental(GROUP_RESOURCE, group, &at_once, false));
+    pair.ask_until_alike("assignments without delay", 4, |_| describe(GROUP_RESOURCE, group));
+    let steps: [(&str, &str, i32, &[i32]); 8] = [
+        ("the first joins", "a", 0, &[]),
+        ("the second joins", "b", 0, &[]),
+        ("the first must revoke", "a", 2, &[0, 1]),
+        ("the second waits", "b", 3, &[]),
+        ("the first has revoked", "a", 2, &[0]),
+        ("the second takes over", "b", 3, &[]),
+        ("the first leaves", "a", -1, &[]),
+        ("the second has both", "b", 3, &[1]),
+    ];
+    for (what, member_id, epoch, partitions) in steps {
+        pair.ask(what, VERSION, |side| match epoch {
+            0 => ConsumerGroupHeartbeatRequest {
+                server_assignor: Some("range".into()),
+                ..join(group, member_id)
+            },
+            _ => ConsumerGroupHeartbeatRequest {
+                topic_partitions: owned(side, partitions),
+                ..beat(group, member_id, epoch)
+            },
+        });
+        pair.ask_all(what, |_, _| ConsumerGroupDescribeRequest {
+            group_ids: vec![group.into()],
+            ..ConsumerGroupDescribeRequest::default()
+        });
+    }
 }

@@ -251,11 +251,14 @@ fn two_members(pair: &mut Pair) {
         ..join(group, &side.member_id("two-b"))
     });
     settle(pair, group, "PreparingRebalance", 2);
+    let describe = DescribeGroupsRequest { groups: vec![group.into()], ..DescribeGroupsRequest::default() };
+    pair.ask_all("during the join", |_, _| describe.clone());
     pair.ask_all("during the join", |side, _| heartbeat(group, 1, &side.member_id("two-a")));
     pair.ask_all("during the join", |side, _| sync(group, 1, &side.member_id("two-a"), &[]));
     pair.ask("the first's next join", JOIN, |side| join(group, &side.member_id("two-a")));
     pair.end::<JoinGroupRequest>("the second's join", second);
     pair.ask_all("before the leader's sync", |side, _| heartbeat(group, 2, &side.member_id("two-b")));
+    pair.ask_all("before the leader's sync", |_, _| describe.clone());
     let follower = pair.begin(SYNC, |side| sync(group, 2, &side.member_id("two-b"), &[]));
     pair.ask("the leader's sync", SYNC, |side| {
         let (a, b) = (side.member_id("two-a"), side.member_id("two-b"));

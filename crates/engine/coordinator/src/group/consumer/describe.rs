@@ -59,7 +59,8 @@ impl HardState {
 fn described(member: &Member, image: &MetadataImage) -> DescribedMember {
     let info = &member.info;
     let mut assigned = Partitions::new();
-    for (topic_id, partition, _) in member.current.assigned.iter() {
+    // A member owns a partition until it has confirmed the revocation.
+    for (topic_id, partition, _) in member.current.assigned.iter().chain(member.current.revoking.iter()) {
         assigned.entry(topic_id).or_default().insert(partition);
     }
     DescribedMember {
