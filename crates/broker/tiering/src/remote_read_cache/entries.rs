@@ -11,8 +11,8 @@
 //! a time. So an entry serves every offset that it holds, and is needed until a reader asks for the offset after it.
 //!
 //! Needed records are protected from eviction, and further reads wait for space. Three quarters of the cache are *leased* for
-//! as long as their readers usually take. The rest is protected for a second, so a reader that is slow or has gone away delays
-//! a fast one by no more than that. A slow reader waits for a lease, because it would lose its records without one.
+//! as long as their readers usually take. The rest is protected only briefly, so that readers that are slow or have gone away
+//! cannot block a fast one. A slow reader waits for a lease, because it would lose its records without one.
 
 #[cfg(test)]
 mod tests;
@@ -40,8 +40,10 @@ const READ_BYTES_MAX: usize = 8 << 20;
 const ENTRIES_MAX: usize = 4_000;
 /// Number of a partition's entries that a lookup examines. Those of different readers can overlap.
 const NEIGHBOURS_MAX: usize = 8;
-/// Time for which records without a lease are protected. A reader that takes longer is slow.
-const PROTECTED_FOR: Duration = Duration::from_secs(1);
+/// Time for which records without a lease are protected. librdkafka pauses for a second whenever its queue is full.
+const PROTECTED_FOR: Duration = Duration::from_secs(3);
+/// A reader that takes this long for an entry is slow. The margin to `PROTECTED_FOR` allows for an uneven pace.
+const SLOW_PACE: Duration = Duration::from_secs(1);
 /// Longest lease, so that a reader that repeats one fetch cannot hold the space.
 const LEASED_FOR_MAX: Duration = Duration::from_secs(60);
 /// Bounds on the time for which unused records stay cached. Consumers may take five minutes between polls.
@@ -213,7 +215,7 @@ impl CacheEntries {
                 State::Cached(_) | State::Evicted if entry.is_passed => {}
                 State::Cached(_) | State::Evicted => {
                     (entry.is_passed, has_released, self.full_until) = (true, true, None);
-                    pace = pace.max(entry.pace / 2).max(now - entry.arrived_at);
+                    pace = pace.max(entry.pace * 7 / 8).max(now - entry.arrived_at);
                 }
             }
         }
@@ -244,7 +246,7 @@ impl CacheEntries {
 
     /// Returns whether the reader of an awaited entry must pass [`Self::check_lease`] before it reserves space.
     pub(super) fn is_slow(&self, cache_key: CacheKey) -> bool {
-        self.entries.get(&cache_key).is_some_and(|entry| entry.pace >= PROTECTED_FOR)
+        self.entries.get(&cache_key).is_some_and(|entry| entry.pace >= SLOW_PACE)
     }
 
     /// Checks that another lease is available.

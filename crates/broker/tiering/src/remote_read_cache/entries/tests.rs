@@ -79,12 +79,13 @@ impl Broker {
 #[test]
 fn backlog_is_downloaded_once_and_no_partition_starves() {
     for (partitions, batch_bytes) in [(12, 16 << 10), (12, MIB), (100, 16 << 10), (100, MIB)] {
-        for pause_ms in [10, 400, 4_000] {
+        // Some consumers pause after each response, and others when their queue is full.
+        for (pause_ms, responses) in [(400, 1), (4_000, 1), (1_100, 16), (5_000, 16)] {
             let mut broker = Broker::new(batch_bytes);
             let mut positions = (0..partitions).map(|partition| (partition, 0)).collect();
-            for _ in 0..250 {
+            for response in 1..=250 {
                 broker.respond(&mut positions);
-                broker.run(pause_ms);
+                broker.run(if response % responses == 0 { pause_ms } else { 10 });
             }
             let delivered = positions.iter().map(|(_, offset)| *offset as usize * batch_bytes);
             let (least, total) = (delivered.clone().min().unwrap(), delivered.sum::<usize>());
@@ -129,7 +130,7 @@ fn readers_that_have_gone_delay_others_briefly_and_leave_nothing() {
     for partition in 0..=1_030 {
         broker.fetch(partition, 0);
     }
-    broker.run(1_000);
+    broker.run(PROTECTED_FOR.as_millis() as u64);
     broker.run(0);
     assert!(broker.fetch(1_030, 0) > 0);
     broker.run(RETAINED_FOR_MIN.as_millis() as u64);
