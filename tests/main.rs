@@ -8,6 +8,7 @@ mod cluster;
 mod compare;
 mod embedded;
 mod layering;
+mod progress;
 mod registry;
 mod tables;
 
