@@ -196,8 +196,9 @@ fn import_continues_when_a_source_broker_is_killed() {
         lines
     };
     assert!(records(&target.address()) == records(&brokers), "each record is here once, at its offset");
-    let (lag, _) = target.json(&["group", "lag", "billing"]);
-    assert_eq!(lag["items"][0]["lag"], 39_000, "{lag}");
+    // The group's lag would omit a partition from which it has not read.
+    let unread = target.stdout_of(&["consume", "orders", "--group", "billing", "-f", "%o\\n"]);
+    assert_eq!(unread.lines().count(), 39_000);
 }
 
 #[test]
