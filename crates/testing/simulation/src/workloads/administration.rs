@@ -159,8 +159,10 @@ async fn move_something(world: &World, cluster: &Cluster, operation: Operation) 
         }
         Reassign => {
             let replicas = shuffled(world.plan.brokers.clone())[..replication_factor(world)].to_vec();
-            info!("{name}-{} moves to {replicas:?}", partition.index);
-            partitions::reassign(cluster, &[(name, partition.index, Some(replicas))]).await?;
+            let throttle = pick(&[Throttle::Unlimited, Throttle::BytesPerSecond(50_000)]);
+            info!("{name}-{} moves to {replicas:?}: {throttle:?}", partition.index);
+            let moves = [(name, partition.index, Some(replicas))];
+            partitions::reassign_throttled(cluster, &moves, Default::default(), throttle).await?;
         }
         Election => drop(partitions::elect(cluster, None, false).await?),
         Maintenance => {
