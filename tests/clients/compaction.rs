@@ -128,6 +128,11 @@ fn compaction_matches_kafka_and_each_can_use_the_others_files() {
     adopt(&of_kafka, kept.path());
     adopt(&of_ottla, &of_kafka);
     adopt(kept.path(), &of_ottla);
+    // These say how far each broker had compacted its own files. The other one may have got further, or less far.
+    let checkpoint = "cleaner-offset-checkpoint";
+    for state in [dir.join(".log-state"), dir.join(checkpoint), kafka.log_dir().join(checkpoint)] {
+        std::fs::remove_file(state).unwrap();
+    }
     let ottla = ottla.restart();
     kafka.restart();
     let lines = updates(40_000, 3, &mut values.clone());
