@@ -161,25 +161,23 @@ impl Fetch {
 impl PartitionResult {
     /// Verifies the records and selects the parts to send. Returns `None` if that would block this thread.
     fn try_prepare(&mut self, view: Option<ConsumerView>, version: i16, parts_max: usize) -> Option<()> {
-        if let ReadOutcome::Read(read) = &mut self.found
-            && read.slice.is_some()
-            && self.parts.is_none()
-        {
-            match try_nonblocking(|| read.verify().map(|()| view?.parts(read, parts_max)))? {
-                Ok(parts) => {
-                    let aborted = &mut read.aborted_transactions;
-                    if version == aborted_order::VERSION
-                        && aborted.len() > 1
-                        && let Some(ordered) =
-                            try_nonblocking(|| aborted_order::by_appearance(aborted, read.slice.as_ref()?))?
-                    {
-                        *aborted = ordered;
-                    }
-                    self.parts = parts;
-                }
-                Err(error) => self.found = ReadOutcome::failed(error.error_code()),
-            }
+        let ReadOutcome::Read(read) = &mut self.found else { return Some(()) };
+        if read.slice.is_none() || self.parts.is_some() {
+            return Some(());
         }
+        if let Err(error) = try_nonblocking(|| read.verify())? {
+            self.found = ReadOutcome::failed(error.error_code());
+            return Some(());
+        }
+        let aborted = &mut read.aborted_transactions;
+        if version == aborted_order::VERSION
+            && aborted.len() > 1
+            && let Some(ordered) =
+                try_nonblocking(|| aborted_order::by_appearance(aborted, read.slice.as_ref()?))?
+        {
+            *aborted = ordered;
+        }
+        self.parts = try_nonblocking(|| view?.parts(read, parts_max))?;
         Some(())
     }
 }
