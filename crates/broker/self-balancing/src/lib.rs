@@ -9,7 +9,7 @@
 //! Everything that must last is in the metadata, so a new active controller simply plans again. The driver runs on the serving
 //! runtime and plans on a blocking thread. While there is nothing to do, it sleeps until the metadata changes.
 //!
-//! Every broker also reports the moves to it that have stalled, whoever started them.
+//! Every broker also reports incoming replica moves that have stalled, including manual reassignments.
 
 mod collector;
 mod driver;

@@ -1,4 +1,4 @@
-//! What consumers are sent from logs whose batches have lost records to compaction.
+//! Fetch responses for logs whose batches have lost records to compaction.
 
 use std::ops::Range;
 

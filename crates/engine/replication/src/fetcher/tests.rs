@@ -274,7 +274,7 @@ async fn throttled_partitions_return_to_the_session_in_the_order_of_their_turns(
     let mut fetcher = moving(5, &[], 1_000);
     while fetcher.endpoint.sent_bytes < 10 * BATCH_BYTES {
         assert!(!fetcher.step().await);
-        // As after a fetch for unthrottled partitions.
+        // Remove the paused partitions from the leader's session, as a fetch for unthrottled partitions would.
         let forgotten = std::mem::take(&mut fetcher.forgotten);
         fetcher.endpoint.session.retain(|(key, _)| !forgotten.contains_key(key));
     }
