@@ -33,6 +33,13 @@ pub fn sync_tree(path: &Path) -> io::Result<()> {
     Selected::sync_tree(path)
 }
 
+/// Returns whether a direct write with `RWF_DSYNC` is known to be durable on the file system that holds `file`. Power cuts have proved
+/// that for ext4 and XFS. FUSE, for example, completes such a write without a sync.
+#[must_use]
+pub fn has_durable_writes(file: &File) -> bool {
+    Selected::has_durable_writes(file)
+}
+
 /// Returns whether [`sync`] is reliable for the file system that holds `file`.
 #[must_use]
 pub fn can_sync(file: &File) -> bool {

@@ -34,6 +34,8 @@ pub(crate) trait Ring: AsFd + Sized {
     /// If it has, `bytes` must stay valid and unchanged until `take_completed` returns `token`.
     #[allow(unsafe_code)]
     unsafe fn submit(&mut self, file: BorrowedFd<'_>, bytes: &[u8], at: u64, token: usize) -> bool;
+    /// Returns whether the ring refuses all further writes.
+    fn has_failed(&mut self) -> bool;
     /// Returns the token and the result of a write that has ended.
     fn take_completed(&mut self) -> Option<(usize, Result<usize, Errno>)>;
 }
@@ -68,6 +70,7 @@ pub(crate) trait System {
     fn sync_tree(path: &Path) -> io::Result<()>;
     /// The flag of `open` with which reads leave the access time alone, or 0.
     const NO_ACCESS_TIME: i32;
+    fn has_durable_writes(file: &File) -> bool;
     fn can_sync_file_system(file: &File) -> bool;
     fn sync_file_system(file: &File) -> io::Result<()>;
     fn exchange(one: &Path, other: &Path) -> io::Result<()>;

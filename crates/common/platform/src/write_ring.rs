@@ -56,6 +56,11 @@ impl<T> WriteRing<T> {
         Ok(())
     }
 
+    /// Returns whether the kernel has refused a write, after which the ring takes no more.
+    pub fn has_failed(&mut self) -> bool {
+        self.ring.has_failed()
+    }
+
     /// Returns a write that has ended, with the number of bytes written or its error. Makes no system call.
     pub fn take_completed(&mut self) -> Option<(Write<T>, Result<usize, Errno>)> {
         let (slot, result) = self.ring.take_completed()?;
@@ -107,6 +112,7 @@ mod tests {
         ring.submit(&read_only, write("fails")).unwrap();
         ring.submit(&writable, write("succeeds")).unwrap();
         assert_eq!(ring.submit(&writable, write("refused")).unwrap_err().context, "refused");
+        assert!(!ring.has_failed());
         let completed = std::iter::repeat_with(|| ring.take_completed()).flatten().take(2);
         let mut results: Vec<_> = completed.map(|(write, result)| (write.context, result)).collect();
         results.sort_by_key(|(context, _)| *context);

@@ -74,7 +74,7 @@ pub(super) async fn open(
     mode: Mode<'_>,
 ) -> Result<NodeComponents, StartError> {
     let metrics = Arc::new(NodeCounters::new(listeners.iter().map(|bound| Arc::clone(&bound.name))));
-    let fs = mode.file_system(Arc::clone(&metrics.flushes) as _);
+    let fs = mode.file_system(config, Arc::clone(&metrics.flushes) as _);
     // A controller that joins an existing quorum takes that cluster's id, unless it was already formatted
     // with one.
     let learns_cluster_id = !config.has_role(CONTROLLER) || follows_others(config) && is_new(config, &*fs);

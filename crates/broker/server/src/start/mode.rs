@@ -3,6 +3,7 @@
 use std::io::{self, Write};
 use std::sync::Arc;
 
+use config::{Config, keys};
 use controller::NewTopic;
 use futures_util::future::BoxFuture;
 use node::Node;
@@ -43,10 +44,13 @@ pub struct Ephemeral {
 
 impl<'a> Mode<'a> {
     /// Returns the file system of the log directories. The machine's own reports its flushes to `observer`.
-    pub(super) fn file_system(self, observer: Arc<dyn FlushObserver>) -> Arc<dyn Fs> {
+    pub(super) fn file_system(self, config: &Config, observer: Arc<dyn FlushObserver>) -> Arc<dyn Fs> {
         match self {
             Self::Embedded(Embedding { fs: Some(fs), .. }) => Arc::clone(fs),
-            Self::Embedded(_) | Self::Standalone => Arc::new(RealFs::of_node(observer, write_queue::start())),
+            Self::Embedded(_) | Self::Standalone => {
+                let queue = config.get_bool(keys::OTTLA_FLUSH_IO_URING_ENABLE).then(write_queue::start);
+                Arc::new(RealFs::of_node(observer, queue.flatten()))
+            }
             Self::Ephemeral(_) => Arc::new(RealFs::ephemeral()),
         }
     }

@@ -60,6 +60,8 @@ config_keys! {
         long().default("9223372036854775807").high();
     /// Directory for the flush journals, on a device of its own. If unset, each log directory holds its own journal.
     OTTLA_FLUSH_JOURNAL_DIR = "ottla.flush.journal.dir", string().medium();
+    /// Whether io_uring may write the flush journal. Turn it off where a seccomp filter kills processes that use it.
+    OTTLA_FLUSH_IO_URING_ENABLE = "ottla.flush.io.uring.enable", boolean().default("true").low();
     /// Rate at which the scrub reads each log directory to find damaged records. 0 turns the scrub off; damage
     /// that a read meets is still repaired.
     OTTLA_SCRUB_BYTES_PER_SECOND = "ottla.scrub.bytes.per.second", long().default("8388608").at_least(0).medium();

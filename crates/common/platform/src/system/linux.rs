@@ -28,6 +28,18 @@ use rustix::time::{ClockId, clock_gettime};
 use super::System;
 use super::stat::ProcessStat;
 
+// The types of file systems, as `statfs` reports them.
+const EXT4: u64 = 0xef53;
+const XFS: u64 = 0x5846_5342;
+const BTRFS: u64 = 0x9123_683e;
+const OVERLAY: u64 = 0x794c_7630;
+
+/// Returns whether the file system that holds `file` has one of these types.
+fn is_on(file: impl std::os::fd::AsFd, types: &[u64]) -> bool {
+    let found = rustix::fs::fstatfs(file).ok().and_then(|system| u64::try_from(system.f_type).ok());
+    found.is_some_and(|found| types.contains(&found))
+}
+
 pub(crate) struct Linux;
 
 impl System for Linux {
@@ -129,11 +141,13 @@ impl System for Linux {
         Ok(rustix::fs::syncfs(File::open(path)?)?)
     }
 
+    fn has_durable_writes(file: &File) -> bool {
+        is_on(file, &[EXT4, XFS])
+    }
+
     fn can_sync_file_system(file: &File) -> bool {
         // Earlier kernels hide write errors from `syncfs`, and FUSE and network file systems may not pass it on.
-        const EXT4_XFS_BTRFS_OVERLAY: [u64; 4] = [0xef53, 0x5846_5342, 0x9123_683e, 0x794c_7630];
-        let kind = rustix::fs::fstatfs(file).ok().and_then(|system| u64::try_from(system.f_type).ok());
-        kernel::is_at_least((5, 12)) && kind.is_some_and(|kind| EXT4_XFS_BTRFS_OVERLAY.contains(&kind))
+        kernel::is_at_least((5, 12)) && is_on(file, &[EXT4, XFS, BTRFS, OVERLAY])
     }
 
     fn sync_file_system(file: &File) -> io::Result<()> {

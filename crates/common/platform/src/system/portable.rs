@@ -42,6 +42,10 @@ impl Ring for NoRing {
         match *self {}
     }
 
+    fn has_failed(&mut self) -> bool {
+        match *self {}
+    }
+
     fn take_completed(&mut self) -> Option<(usize, Result<usize, Errno>)> {
         match *self {}
     }
@@ -123,6 +127,10 @@ impl System for Portable {
     /// `sync` may return before it has written anything, and reports no errors, so each file is synced by itself.
     fn sync_tree(path: &Path) -> io::Result<()> {
         visit_tree(path, &mut |path| File::open(path)?.sync_all())
+    }
+
+    fn has_durable_writes(_: &File) -> bool {
+        false
     }
 
     fn can_sync_file_system(_: &File) -> bool {

@@ -85,7 +85,7 @@ impl RealFs {
     }
 
     fn wrap(&self, file: fs::File) -> Arc<dyn File> {
-        let (was_truncated, is_direct, maps, has_large_pages) = Default::default();
+        let (was_truncated, is_direct, has_durable_writes, maps, has_large_pages) = Default::default();
         Arc::new(RealFile {
             maps,
             map_cache: Arc::clone(&self.maps),
@@ -94,6 +94,7 @@ impl RealFs {
             _descriptor: self.cache.descriptor(),
             was_truncated,
             is_direct,
+            has_durable_writes,
             has_large_pages,
             is_ephemeral: self.is_ephemeral,
         })
@@ -263,6 +264,8 @@ struct RealFile {
     was_truncated: AtomicBool,
     /// `O_DIRECT` is set.
     is_direct: AtomicBool,
+    /// See [`file_system::has_durable_writes`]. Looked up when `O_DIRECT` is set.
+    has_durable_writes: AtomicBool,
     /// Looked up on first use, because most files are never appended to.
     has_large_pages: OnceLock<bool>,
     is_ephemeral: bool,
@@ -283,6 +286,12 @@ impl RealFile {
         }
         let maps = self.map_cache.of_file(&self.file)?;
         Ok(self.maps.get_or_init(|| maps))
+    }
+
+    /// Returns whether a single call can write and sync.
+    fn can_write_durably(&self) -> bool {
+        // Writes through the page cache share one error state, so another thread's call could take this one's error.
+        self.is_direct.load(Ordering::SeqCst) && self.has_durable_writes.load(Ordering::Relaxed)
     }
 
     fn write_some(&self, parts: &[IoSlice<'_>], at: u64) -> io::Result<usize> {
@@ -371,8 +380,7 @@ impl File for RealFile {
     fn write_durably(&self, blocks: &[u8], at: u64) -> io::Result<()> {
         refuse("write_durably");
         let mut done = 0;
-        // Writes through the page cache share one error state, so another thread's call could take this one's error.
-        while self.is_direct.load(Ordering::SeqCst) {
+        while self.can_write_durably() {
             let Some(rest) = blocks.get(done..).filter(|rest| !rest.is_empty()) else { return Ok(()) };
             match platform::file::write_durably_at(&self.file, rest, at + done as u64) {
                 Ok(0) => return Err(io::ErrorKind::WriteZero.into()),
@@ -388,7 +396,7 @@ impl File for RealFile {
     fn begin_write(&self, write: BackgroundWrite) -> Result<(), BackgroundWrite> {
         match &self.write_queue {
             // Any other thread may exit or wait for the disk, and the kernel needs this one to complete the write.
-            Some(queue) if serving::is_serving() && self.is_direct.load(Ordering::SeqCst) => {
+            Some(queue) if serving::is_serving() && self.can_write_durably() => {
                 queue.submit(self.file.as_fd(), write)
             }
             _ => Err(write),
@@ -472,6 +480,7 @@ impl File for RealFile {
 
     fn bypass_page_cache(&self) {
         let is_direct = !self.is_ephemeral && platform::file::enable_direct_io(&self.file).is_ok();
+        self.has_durable_writes.store(file_system::has_durable_writes(&self.file), Ordering::Relaxed);
         self.is_direct.store(is_direct, Ordering::Relaxed);
     }
 

@@ -76,7 +76,16 @@ impl WriteQueue {
     pub(super) fn submit(&self, file: BorrowedFd<'_>, write: BackgroundWrite) -> Result<(), BackgroundWrite> {
         // The lock's holder may be in a system call.
         let Some(mut ring) = self.ring.try_lock() else { return Err(write) };
-        ring.submit(file, write.0).map_err(BackgroundWrite)
+        if ring.has_failed() {
+            return Err(write);
+        }
+        let submitted = ring.submit(file, write.0).map_err(BackgroundWrite);
+        if ring.has_failed() {
+            tracing::warn!(
+                "failed to submit a write to io_uring; threads write the flush journal until a restart"
+            );
+        }
+        submitted
     }
 
     /// Reports the result of a write that has ended. Returns false if there is none.

@@ -23,8 +23,7 @@ impl Ring for IoUring {
     }
 
     unsafe fn submit(&mut self, file: BorrowedFd<'_>, bytes: &[u8], at: u64, token: usize) -> bool {
-        // The kernel did not take the entry that is still queued, and its buffer is gone. No later call may submit it.
-        if !self.0.submission().is_empty() {
+        if self.has_failed() {
             return false;
         }
         let Ok(len) = u32::try_from(bytes.len()) else { return false };
@@ -36,7 +35,12 @@ impl Ring for IoUring {
             return false;
         }
         while self.0.submit().is_err_and(|error| error.kind() == io::ErrorKind::Interrupted) {}
-        self.0.submission().is_empty()
+        !self.has_failed()
+    }
+
+    fn has_failed(&mut self) -> bool {
+        // The kernel did not take the entry that is still queued, and its buffer is gone. No later call may submit it.
+        !self.0.submission().is_empty()
     }
 
     fn take_completed(&mut self) -> Option<(usize, Result<usize, Errno>)> {
