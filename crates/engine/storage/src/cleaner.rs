@@ -28,29 +28,15 @@ mod run;
 pub(crate) mod swap;
 mod transactions;
 
-use model::Millis;
-use timebase::Monotonic;
-
 use crate::error::StorageError;
 use crate::log::CleaningChanged;
 use crate::log_manager::LogGone;
 
 pub use crate::log::Candidate;
+pub use crate::pace::Pace;
 pub(crate) use filter::empty_batch;
 pub use log_cleaner::{CleanedLog, CleanerOptions, CleanerReport, LogCleaner, Uncleanable};
 pub use run::RunStats;
-
-/// Throttles and cancels compaction. Implemented by the caller, which owns the clock.
-pub trait Pace {
-    /// Returns the wall-clock time, which is compared with record timestamps.
-    fn now(&self) -> Millis;
-    /// Returns the monotonic time, for delays.
-    fn monotonic(&self) -> Monotonic;
-    /// Reports bytes that were read or written. May block to throttle the cleaner.
-    fn did_io(&self, bytes: u64);
-    /// Returns whether the broker is shutting down.
-    fn is_stopping(&self) -> bool;
-}
 
 /// The reason a compaction run ended early. Segments that it had already swapped in are kept.
 #[derive(Debug, thiserror::Error)]

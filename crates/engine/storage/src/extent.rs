@@ -16,10 +16,10 @@ pub struct Extent {
     /// For a read, the offsets from the requested one up to the reader's upper bound. Otherwise the same as `offsets`.
     pub(crate) readable: Range<Offset>,
     /// A gap that ends after this offset is damage.
-    pub(crate) gaps_below: Offset,
+    pub(crate) contiguous_from: Offset,
     /// It is known to have had a batch that ends here or later.
     pub(crate) known_end: Offset,
-    /// The log's leader epochs, or none. They are compared from `gaps_below` on: earlier batches may be of another program.
+    /// The log's leader epochs, or none. They are compared from `contiguous_from` on: earlier batches may be of another program.
     pub(crate) epochs: LeaderEpochCache,
     /// The number of the log's truncations so far.
     pub(crate) truncations: u64,
@@ -34,7 +34,7 @@ impl Extent {
             known_end: if limits.allows_hole_before(offsets.end) { offsets.start } else { offsets.end },
             readable: offsets.clone(),
             offsets,
-            gaps_below: limits.gaps_below,
+            contiguous_from: limits.contiguous_from,
             epochs: LeaderEpochCache::default(),
             truncations: 0,
         }

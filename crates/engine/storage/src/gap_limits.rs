@@ -1,31 +1,38 @@
 //! Tells legitimate offset gaps from lost records.
+//!
+//! A *gap* is a range of offsets without a batch. A *hole* is a gap between two segments. Compaction keeps the last batch of a segment,
+//! and a new segment begins at the log end offset. So even a compacted log normally has no hole, and a lost segment is noticed.
+//!
+//! Take a log with segments at 0, 100 and 200 that is compacted up to 200. It has `contiguous_from` 200 and `segments_adjoin_from` 0. So it
+//! may lack offset 50, but it is damaged if it lacks 250, or 99, which ends a segment.
 
 use model::Offset;
 
 /// The offsets below which a log may lack batches, because compaction or a deletion has removed them. Later gaps are damage.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct GapLimits {
-    /// Every later offset has a batch.
-    pub(crate) gaps_below: Offset,
+    /// Every offset from here on has a batch.
+    pub(crate) contiguous_from: Offset,
     /// A segment that begins after this offset begins exactly where the batches before it end, even if compaction has left gaps within
-    /// segments. A gap between two segments is a *hole*.
-    pub(crate) holes_below: Offset,
+    /// segments.
+    pub(crate) segments_adjoin_from: Offset,
 }
 
 impl GapLimits {
     /// For a log of which nothing is known.
-    pub(crate) const UNLIMITED: Self = Self { gaps_below: Offset(i64::MAX), holes_below: Offset(i64::MAX) };
+    pub(crate) const UNLIMITED: Self =
+        Self { contiguous_from: Offset(i64::MAX), segments_adjoin_from: Offset(i64::MAX) };
 
     /// Also allows all gaps among the deleted records before `log_start_offset`.
     pub(crate) fn at_least(self, log_start_offset: Offset) -> Self {
         Self {
-            gaps_below: self.gaps_below.max(log_start_offset),
-            holes_below: self.holes_below.max(log_start_offset),
+            contiguous_from: self.contiguous_from.max(log_start_offset),
+            segments_adjoin_from: self.segments_adjoin_from.max(log_start_offset),
         }
     }
 
     /// Returns whether the batches before a segment at `base_offset` may end earlier.
     pub(crate) fn allows_hole_before(self, base_offset: Offset) -> bool {
-        base_offset <= self.holes_below
+        base_offset <= self.segments_adjoin_from
     }
 }

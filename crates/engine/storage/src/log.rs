@@ -51,9 +51,10 @@ use model::{LeaderEpoch, Millis, Offset, TopicPartition, Uuid};
 use crate::epoch_cache::LeaderEpochCache;
 pub use crate::error::StorageError;
 use crate::fs::Fs;
-use crate::gaps::Gaps;
+use crate::gap_limits::GapLimits;
 use crate::journal::JournaledTail;
 use crate::location::LogLocation;
+use crate::pending_gaps::PendingGaps;
 use crate::producer_state::ProducerState;
 pub use crate::reader::{LogRead, LogSlice};
 use crate::recovery::{Loaded, Opening, Trust, load};
@@ -97,11 +98,9 @@ pub struct Log {
     /// `None` before the first append.
     stored: Option<Box<Stored>>,
     /// Offset gaps that are not checkpointed yet. `durable_end` is capped at the first of them.
-    gaps: Option<Gaps>,
-    /// Every later offset has a batch, except within `gaps`.
-    gaps_below: Offset,
-    /// See [`GapLimits::holes_below`](crate::gap_limits::GapLimits::holes_below).
-    holes_below: Offset,
+    pending_gaps: Option<PendingGaps>,
+    /// The limits that recovery, compaction and repairs have set. [`Log::gap_limits`] adds the pending gaps and the deleted records.
+    declared_limits: GapLimits,
     /// A truncation or compaction failed halfway, so the files no longer match the in-memory state.
     failed: bool,
     /// See [`Log::refuse_changes`].
@@ -232,10 +231,12 @@ impl Log {
             flush_ceiling: AtomicI64::new(i64::MAX),
             truncations: 0,
             settling_ceiling: AtomicI64::new(i64::MAX),
-            gaps,
-            // Without a summary, nothing tells which of the gaps are legitimate.
-            gaps_below: summary.map_or(log_end_offset, |it| it.gaps_below),
-            holes_below: summary.and_then(|it| it.holes_below).unwrap_or_default(),
+            pending_gaps: gaps,
+            declared_limits: GapLimits {
+                // Without a summary, nothing tells which of the gaps are legitimate.
+                contiguous_from: summary.map_or(log_end_offset, |it| it.contiguous_from),
+                segments_adjoin_from: summary.and_then(|it| it.segments_adjoin_from).unwrap_or_default(),
+            },
             epochs,
             producers,
             stored: files.map(|files| Box::new(Stored::recovered(files, log_end_offset))),
@@ -330,7 +331,7 @@ impl Log {
     /// checkpoint, which [`ManagedLog`](crate::ManagedLog) writes.
     #[must_use]
     pub fn durable_end(&self) -> Offset {
-        self.gaps.map_or(self.durable_end, |gaps| gaps.from.min(self.durable_end))
+        self.pending_gaps.map_or(self.durable_end, |gaps| gaps.from.min(self.durable_end))
     }
 
     /// Returns the total size of the segments from the log start offset on, excluding indexes.
@@ -382,27 +383,29 @@ impl Log {
         }
     }
 
-    /// Replaces the leader epochs by those of another log with the same records, which knows where an epoch began within a gap.
-    pub(crate) fn adopt_epochs(&mut self, other: &Self) {
-        self.epochs = other.epochs.clone();
+    /// Makes this complete copy of `original` equal to it in all that its files and its summary store. The original knows where an epoch
+    /// began within a gap, and has the epochs without records.
+    pub(crate) fn adopt_history(&mut self, original: &Self) {
+        self.log_start_offset = self.log_start_offset.max(original.log_start_offset).min(self.log_end_offset);
+        self.allow_gaps(original.gap_limits().contiguous_from);
+        self.epochs = original.epochs.clone();
         self.stored.iter_mut().for_each(|stored| stored.epochs_changed = true);
     }
 
-    /// Takes over from another log with the same records. Inherits its producer state and leader epochs,
-    /// which may cover deleted records and epochs without records.
+    /// Takes over from the log that this one has replaced: its start, its tiering state, and its producers, which may include those of
+    /// deleted records. [`Self::adopt_history`] has passed on the rest through the files.
     ///
     /// # Errors
     /// The producer state could not be written to disk. It is still correct in memory.
     pub(crate) fn inherit_from(&mut self, before: Self) -> Result<(), StorageError> {
         self.log_start_offset = self.log_start_offset.max(before.log_start_offset).min(self.log_end_offset);
-        self.gaps_below = before.gaps_below();
-        (self.epochs, self.producers, self.tiered) = (before.epochs, before.producers, before.tiered);
-        if let Some(stored) = &mut self.stored {
-            stored.epochs_changed = true;
-            stored.snapshot_offset = Offset::NONE;
+        (self.producers, self.tiered) = (before.producers, before.tiered);
+        match &mut self.stored {
+            Some(stored) => stored.snapshot_offset = Offset::NONE,
+            // There were no files.
+            None => self.epochs = before.epochs,
         }
         self.check();
-        self.store_epochs()?;
         self.store_snapshot(self.log_end_offset)?;
         // The checkpoint already counts the log as synced up to its end, so recovery would trust these files.
         self.sync_files()

@@ -42,8 +42,8 @@ use crate::epoch_cache::LeaderEpochCache;
 use crate::error::StorageError;
 use crate::fs::File;
 use crate::gap_limits::GapLimits;
-use crate::gaps::Gaps;
 use crate::location::{INDEX_SUFFIX, LogLocation, TXN_INDEX_SUFFIX};
+use crate::pending_gaps::PendingGaps;
 use crate::producer_state::ProducerState;
 use crate::segment::Segment;
 use crate::summary::{Digest, Summary, hash_aborts};
@@ -145,7 +145,7 @@ pub(crate) struct Loaded {
     pub(crate) log_end_offset: Offset,
     pub(crate) recovery_point: Offset,
     /// Offset gaps found after the recovery point.
-    pub(crate) gaps: Option<Gaps>,
+    pub(crate) gaps: Option<PendingGaps>,
     pub(crate) epochs: LeaderEpochCache,
     pub(crate) producers: ProducerState,
     /// `None` if the log has no segments.
@@ -339,7 +339,7 @@ struct Recovery {
     report: RecoveryReport,
     /// The leader epochs in the checkpoint file.
     stored_epochs: LeaderEpochCache,
-    gaps: Option<Gaps>,
+    gaps: Option<PendingGaps>,
     /// Base offsets of the scanned segments.
     walked: Vec<Offset>,
     /// Files that may have unsynced bytes.

@@ -12,7 +12,6 @@
 mod placeholders;
 mod progress;
 mod repair;
-mod verify;
 
 use std::collections::BTreeMap;
 use std::io;
@@ -33,9 +32,9 @@ use crate::log::{Log, LogSlice, SegmentToCopy};
 use crate::log_manager::{Known, LogDir, LogManager, ManagedLog, Suspicion, dir_name};
 use crate::sparse_batches::SparseBatches;
 use crate::summary::Summary;
+use crate::verify::{verify, verify_each};
 use progress::Progress;
 pub use repair::{Copies, RepairError, check_copy, repair};
-use verify::{verify, verify_each};
 
 /// Bytes charged to the throttle for opening a log, so that a pass over many small logs is throttled too.
 const BYTES_PER_LOG: u64 = 256 << 10;

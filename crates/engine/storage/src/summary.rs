@@ -17,17 +17,20 @@ use crate::segment::Segment;
 pub(crate) struct Summary {
     pub(crate) topic_id: Uuid,
     /// See [`GapLimits`]. Each limit is durable before a gap below it is.
-    pub(crate) gaps_below: Offset,
+    pub(crate) contiguous_from: Offset,
     /// `None` if an earlier release wrote the summary.
-    pub(crate) holes_below: Option<Offset>,
+    pub(crate) segments_adjoin_from: Option<Offset>,
     /// `None` if the log has no durable records, or a transaction index could not be read.
     pub(crate) digest: Option<Digest>,
 }
 
 impl Summary {
     pub(crate) fn gap_limits(self) -> GapLimits {
-        let Self { gaps_below, holes_below, .. } = self;
-        GapLimits { gaps_below, holes_below: holes_below.map_or(gaps_below, |it| it.min(gaps_below)) }
+        let Self { contiguous_from, segments_adjoin_from, .. } = self;
+        GapLimits {
+            contiguous_from,
+            segments_adjoin_from: segments_adjoin_from.map_or(contiguous_from, |it| it.min(contiguous_from)),
+        }
     }
 
     /// Parses the words that [`fmt::Display`] writes. Earlier releases wrote fewer of them.
@@ -37,8 +40,8 @@ impl Summary {
             || Some(Digest { start: offset(2)?, end: offset(3)?, hash: words.get(4)?.parse().ok()? });
         Some(Self {
             topic_id: words.first()?.parse().ok()?,
-            gaps_below: offset(1)?,
-            holes_below: offset(5),
+            contiguous_from: offset(1)?,
+            segments_adjoin_from: offset(5),
             digest: digest(),
         })
     }
@@ -46,10 +49,14 @@ impl Summary {
 
 impl fmt::Display for Summary {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { topic_id, gaps_below, holes_below, digest } = *self;
-        let [from, to, holes_below] =
-            [digest.map(|it| it.start), digest.map(|it| it.end), holes_below].map(Word);
-        write!(f, "{topic_id} {gaps_below} {from} {to} {} {holes_below}", Word(digest.map(|it| it.hash)))
+        let Self { topic_id, contiguous_from, segments_adjoin_from, digest } = *self;
+        let [from, to, segments_adjoin_from] =
+            [digest.map(|it| it.start), digest.map(|it| it.end), segments_adjoin_from].map(Word);
+        write!(
+            f,
+            "{topic_id} {contiguous_from} {from} {to} {} {segments_adjoin_from}",
+            Word(digest.map(|it| it.hash))
+        )
     }
 }
 

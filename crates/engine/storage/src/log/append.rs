@@ -14,7 +14,7 @@ use model::batch::{BATCH_HEADER_LEN, BatchHeader, Batches, check_crc};
 use model::{LeaderEpoch, Millis, Offset, clamp};
 
 use super::stored::Stored;
-use super::{AppendError, Gaps, Log, StorageError};
+use super::{AppendError, Log, PendingGaps, StorageError};
 use crate::epoch_cache::{LeaderEpochCache, replace_checkpoint};
 use crate::fs::serving::run_blocking;
 use crate::fs::{File, Open, read_exact_at, remove_if_exists};
@@ -249,7 +249,8 @@ impl Log {
         if last.last_offset().0 - self.log_end_offset.0 <= i64::from(i32::MAX) {
             return self.log_end_offset;
         }
-        self.holes_below = self.holes_below.max(first.base_offset);
+        self.declared_limits.segments_adjoin_from =
+            self.declared_limits.segments_adjoin_from.max(first.base_offset);
         first.base_offset
     }
 
@@ -298,7 +299,7 @@ impl Log {
         stored.bytes_since_snapshot += bytes;
         let mut next = self.log_end_offset;
         for header in headers {
-            Gaps::add(&mut self.gaps, next, header);
+            PendingGaps::add(&mut self.pending_gaps, next, header);
             stored.recent.push(next, stored.active().size);
             next = header.next_offset();
             stored.active_mut().add(header, self.config.index_interval_bytes);

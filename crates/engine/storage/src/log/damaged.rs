@@ -103,7 +103,8 @@ impl Log {
     /// `Corrupt` if a segment there is damaged or lacks its last batches. Afterwards, nothing would reveal that.
     pub(crate) fn allow_compaction(&mut self, start: Offset, end: Offset) -> Result<(), StorageError> {
         // Earlier segments were checked when they were compacted.
-        let checked_below = self.gap_limits().holes_below.max(start.min(self.gaps_below()));
+        let checked_below =
+            self.gap_limits().segments_adjoin_from.max(start.min(self.gap_limits().contiguous_from));
         for pair in self.stored.iter().flat_map(|stored| stored.segments.windows(2)) {
             let [segment, next] = pair else { continue };
             if let Some(damage) =

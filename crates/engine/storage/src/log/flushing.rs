@@ -50,7 +50,7 @@ impl Log {
     }
 
     fn unsynced(&self, stored: &Stored) -> FlushHandle {
-        if self.gaps.is_some() && !stored.unindexed.is_empty() {
+        if self.pending_gaps.is_some() && !stored.unindexed.is_empty() {
             // The recovery point would have to pass the gap but not the unindexed abort. Waiting requests
             // keep waiting.
             return FlushHandle::nothing(Offset::NONE);
@@ -137,7 +137,7 @@ impl Log {
                 && stored.segment_of(self.log_start_offset) == 0
         };
         let is_synced =
-            self.recovery_point == self.log_end_offset && self.gaps.is_none() && !self.holds_files();
+            self.recovery_point == self.log_end_offset && self.pending_gaps.is_none() && !self.holds_files();
         is_synced && !self.is_behind() && self.stored.as_deref().is_none_or(is_tidy)
     }
 

@@ -90,7 +90,7 @@ impl Log {
             let (start, wanted) = (reading.start(from)?, from.max(segment.base_offset));
             let next = start.map_or(reading.end, |(base_offset, _)| base_offset);
             if next > wanted
-                && (next > self.gaps_below()
+                && (next > self.gap_limits().contiguous_from
                     || start.is_none() && segment.known_end(next, self.gap_limits())? > wanted)
             {
                 return Err(segment.missing_batches(wanted));

@@ -11,9 +11,14 @@ use crate::summary::{Digest, Summary, hash_aborts};
 
 impl Log {
     pub(crate) fn summary(&self) -> Summary {
-        let GapLimits { gaps_below, holes_below } = self.gap_limits();
+        let GapLimits { contiguous_from, segments_adjoin_from } = self.gap_limits();
         let digest = self.digest(self.log_start_offset..self.recovery_point);
-        Summary { topic_id: self.topic_id, gaps_below, holes_below: Some(holes_below), digest }
+        Summary {
+            topic_id: self.topic_id,
+            contiguous_from,
+            segments_adjoin_from: Some(segments_adjoin_from),
+            digest,
+        }
     }
 
     /// Returns the digest of the records at `offsets`, which must be durable.

@@ -61,7 +61,7 @@ impl Log {
         let stored = self.stored.as_ref()?;
         let (start, active) = (stored.tail_start?, stored.active());
         // A gap can be checkpointed only after the log's own files are synced.
-        let can_wait = stored.unsynced.can_wait() && self.gaps.is_none();
+        let can_wait = stored.unsynced.can_wait() && self.pending_gaps.is_none();
         if start.segment != active.base_offset || !can_wait {
             return None;
         }

@@ -160,7 +160,7 @@ impl Log {
         self.settling_ceiling.store(offset.0, Ordering::Relaxed);
         self.lower_start(offset);
         (self.log_start_offset, self.log_end_offset) = (offset, offset);
-        (self.recovery_point, self.durable_end, self.gaps) = (offset, offset, None);
+        (self.recovery_point, self.durable_end, self.pending_gaps) = (offset, offset, None);
         self.clear_producers()?;
         self.create(offset, now)?;
         if let Some(stored) = &mut self.stored {

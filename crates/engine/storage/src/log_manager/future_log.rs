@@ -33,7 +33,6 @@ use crate::log::{Log, OpenHint};
 use crate::moved_dir::{remove_log_dir, rename_dir, rename_or_remove};
 use crate::partition_metadata::{PARTITION_METADATA, load_topic_id};
 use crate::recovery::{Opening, Trust};
-use crate::summary::Summary;
 
 /// The copy of a log that is moving to another directory.
 #[derive(Debug)]
@@ -371,10 +370,10 @@ impl LogManager {
         let failed = |source| LogManagerError::Log { partition: future.partition.clone(), source };
         let mut state = future.state.lock();
         let FutureState::Open(copy) = &mut *state else { return Err(failed(gone(LogGone))) };
-        let (log_start_offset, local_start, log_end_offset) = {
+        let (log_start_offset, log_end_offset) = {
             let log = current.lock().map_err(|error| failed(gone(error)))?;
-            copy.adopt_epochs(&log);
-            (log.earliest_offset(), log.log_start_offset(), log.log_end_offset())
+            copy.adopt_history(&log);
+            (log.earliest_offset(), log.log_end_offset())
         };
         if copy.log_end_offset() != log_end_offset {
             let reason = format!(
@@ -387,8 +386,7 @@ impl LogManager {
             future.check_disk(&error);
             failed(error)
         })?;
-        let digest = copy.digest(local_start.max(copy.log_start_offset())..log_end_offset);
-        let summary = Some(Summary { digest, ..copy.summary() });
+        let summary = Some(copy.summary());
         let offsets = LogOffsets {
             recovery_point: log_end_offset,
             log_start_offset,

@@ -97,7 +97,7 @@ impl LogManager {
             }
         }
         // The next checkpoint must cover these gaps: after a power cut, recovery ends a log at the first gap above its recovery point.
-        let has_old_gaps = hint.recovery_point.is_none() && log.has_gaps();
+        let has_old_gaps = hint.recovery_point.is_none() && log.has_pending_gaps();
         if origin != Origin::Own || has_old_gaps || report.is_rebuilt {
             log.sync().map_err(failed)?;
         }

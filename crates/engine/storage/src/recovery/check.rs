@@ -34,7 +34,7 @@ pub(super) struct Check<'a> {
     /// Whether compaction gaps are allowed here. See `ManagedLog::store_recovery_point`.
     pub(super) gaps: bool,
     /// No durable gap ends after this offset.
-    pub(super) gaps_below: Offset,
+    pub(super) contiguous_from: Offset,
     pub(super) epoch: LeaderEpoch,
     pub(super) window: Window,
     /// The reason the bytes after the last batch are not a batch. `None` if nothing follows, or only zeros.
@@ -145,7 +145,7 @@ impl Check<'_> {
             return Some("the batch extends past the end of the file".into());
         }
         let may_be_new = self.trust == Trust::Written && next >= self.flushed_below;
-        let may_follow_gap = self.gaps && (header.base_offset <= self.gaps_below || may_be_new);
+        let may_follow_gap = self.gaps && (header.base_offset <= self.contiguous_from || may_be_new);
         if header.base_offset < next || (header.base_offset > next && !may_follow_gap) {
             return Some(format!("base offset {}, expected {next}", header.base_offset));
         }

@@ -8,8 +8,8 @@ use super::{Loaded, LoadedFiles, Recovery, Trust};
 use crate::epoch_cache::LeaderEpochCache;
 use crate::error::StorageError;
 use crate::fs::copy_range;
-use crate::gaps::Gaps;
 use crate::location::LogLocation;
+use crate::pending_gaps::PendingGaps;
 use crate::segment::Segment;
 
 impl Recovery {
@@ -43,7 +43,7 @@ impl Recovery {
         match self.trust {
             Trust::Flushed if !self.origin.is_copy() => self.rewrite_unflushed(&segments, &ends)?,
             // The walk skipped everything before the last index entry.
-            Trust::Written => self.gaps = Gaps::find(&segments, self.recovery_point)?,
+            Trust::Written => self.gaps = PendingGaps::find(&segments, self.recovery_point)?,
             Trust::Flushed | Trust::Closed => {}
         }
         for (index, segment) in (0..).zip(&mut segments) {

@@ -10,7 +10,7 @@ use super::{MissingRecords, Origin, Recovery, Trust};
 use crate::epoch_cache::LeaderEpochCache;
 use crate::error::StorageError;
 use crate::fs::File;
-use crate::gaps::Gaps;
+use crate::pending_gaps::PendingGaps;
 use crate::segment::Segment;
 
 impl Recovery {
@@ -67,7 +67,10 @@ impl Recovery {
                     end = self.walk(segment, (end, next_base), has_indexes, epochs.as_deref_mut())?;
                     let is_trusted = next_base.is_some_and(|next| next < self.trusted_below);
                     // The transactions of the missing batches are unknown, so the later indexes would be wrong.
-                    if self.rebuilds && is_trusted && next_base > Some(end.max(self.limits.holes_below)) {
+                    if self.rebuilds
+                        && is_trusted
+                        && next_base > Some(end.max(self.limits.segments_adjoin_from))
+                    {
                         return Err(segment.missing_batches(end));
                     }
                     if is_trusted {
@@ -135,7 +138,7 @@ impl Recovery {
             // When starting from an index entry, the first batch determines the offset.
             expected: (position == 0).then_some(end),
             gaps: self.has_gaps_at(segment.base_offset),
-            gaps_below: self.limits.gaps_below,
+            contiguous_from: self.limits.contiguous_from,
             epoch: LeaderEpoch::NONE,
             window: Window::new(file_len),
             stopped_at: None,
@@ -146,7 +149,7 @@ impl Recovery {
             check.next(segment.size).map_err(|error| segment.blame_index(error, position))?
         {
             if let Some(before) = before.filter(|_| self.trust == Trust::Flushed) {
-                Gaps::add(&mut self.gaps, before.max(self.recovery_point), &header);
+                PendingGaps::add(&mut self.gaps, before.max(self.recovery_point), &header);
             }
             before = Some(header.next_offset());
             if let Some(epochs) = epochs.as_deref_mut() {

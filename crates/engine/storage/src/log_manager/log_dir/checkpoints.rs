@@ -88,8 +88,8 @@ fn lower(state: &mut LogState, end: Offset, digest: Option<Digest>) {
     for offset in [&mut state.high_watermark, &mut state.cleaned_up_to, &mut state.recovery_point] {
         *offset = offset.map(|offset| offset.min(end));
     }
-    if let Some(summary) = state.summary.as_mut().filter(|it| it.digest.is_some_and(|it| it.end > end)) {
-        summary.digest = digest;
+    if state.summary.and_then(|it| it.digest).is_some_and(|it| it.end > end) {
+        state.set_digest(digest);
     }
 }
 
@@ -249,7 +249,7 @@ impl LogDir {
         let edit = |(start, digest)| {
             move |state: &mut LogState| {
                 state.log_start_offset = Some(start);
-                state.summary = state.summary.map(|it| Summary { digest, ..it });
+                state.set_digest(digest);
             }
         };
         self.update_logs(fs, starts.iter().map(|(log, start)| (log.partition(), edit(*start))))?;
@@ -271,10 +271,10 @@ impl LogDir {
             state.recovery_point =
                 state.recovery_point.filter(|point| *point >= wanted).or(Some(recovery_point));
             if let Some(summary) = &mut state.summary {
-                summary.gaps_below = summary.gaps_below.max(new.gaps_below);
-                summary.holes_below = summary.holes_below.max(new.holes_below);
-                summary.digest = new.digest;
+                summary.contiguous_from = summary.contiguous_from.max(new.contiguous_from);
+                summary.segments_adjoin_from = summary.segments_adjoin_from.max(new.segments_adjoin_from);
             }
+            state.set_digest(new.digest);
         };
         self.update_logs(fs, [(partition, edit)])
     }
@@ -304,7 +304,7 @@ impl LogDir {
         let _writing = self.writing.lock();
         let edit = |state: &mut LogState| {
             state.cleaned_up_to = Some(offset);
-            state.summary = state.summary.map(|it| Summary { digest, ..it });
+            state.set_digest(digest);
         };
         self.update_logs(fs, [(partition, edit)])
     }

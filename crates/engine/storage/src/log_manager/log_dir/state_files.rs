@@ -21,7 +21,7 @@ use crate::checkpoint::{
     store_text, with_checksum,
 };
 use crate::fs::Fs;
-use crate::summary::Summary;
+use crate::summary::{Digest, Summary};
 
 pub(super) const LOG_STATE: &str = ".log-state";
 
@@ -34,6 +34,13 @@ pub(super) struct LogState {
     /// Only in Kafka's checkpoint: it changes all the time, and a replica learns it again.
     pub(super) high_watermark: Option<Offset>,
     pub(super) summary: Option<Summary>,
+}
+
+impl LogState {
+    /// Replaces the digest. A log without a summary gets both with its next checkpoint.
+    pub(super) fn set_digest(&mut self, digest: Option<Digest>) {
+        self.summary.iter_mut().for_each(|summary| summary.digest = digest);
+    }
 }
 
 pub(super) type LogStates = BTreeMap<TopicPartition, LogState>;

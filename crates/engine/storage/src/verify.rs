@@ -8,11 +8,11 @@ use std::io;
 use model::batch::{BATCH_HEADER_LEN, CRC_FROM};
 use model::{BatchHeader, LeaderEpoch, Offset};
 
-use crate::cleaner::Pace;
 use crate::damage::Damage;
 use crate::extent::Extent;
 use crate::fault::Fault;
 use crate::fs::File;
+use crate::pace::Pace;
 
 /// The alignment for direct I/O.
 const BLOCK_BYTES: usize = 4096;
@@ -21,18 +21,18 @@ const WINDOW_BYTES_MAX: usize = 1 << 20;
 const UNREADABLE: u8 = 0xa5;
 
 /// Returns the damaged ranges. The result is incomplete if `pace` stops the scan.
-pub(super) fn verify(file: &dyn File, extent: &Extent, pace: Option<&dyn Pace>) -> io::Result<Vec<Damage>> {
+pub(crate) fn verify(file: &dyn File, extent: &Extent, pace: Option<&dyn Pace>) -> io::Result<Vec<Damage>> {
     verify_each(file, extent, pace, &mut |_| {})
 }
 
 /// Like [`verify`], and calls `visit` with the header of each intact batch.
-pub(super) fn verify_each(
+pub(crate) fn verify_each(
     file: &dyn File,
     extent: &Extent,
     pace: Option<&dyn Pace>,
     visit: &mut dyn FnMut(&BatchHeader),
 ) -> io::Result<Vec<Damage>> {
-    let Extent { segment, positions, offsets, gaps_below, known_end, .. } = extent.clone();
+    let Extent { segment, positions, offsets, contiguous_from, known_end, .. } = extent.clone();
     let window_bytes = (positions.end - positions.start).min(WINDOW_BYTES_MAX as u64) as usize;
     let buffer = vec![0; window_bytes.next_multiple_of(BLOCK_BYTES) + 3 * BLOCK_BYTES];
     let mut scan = Scan { file, extent, pace, buffer, window: 0..0 };
@@ -41,7 +41,7 @@ pub(super) fn verify_each(
         match scan.check(position, next, epoch)? {
             Ok(header) => {
                 visit(&header);
-                if header.base_offset > next.max(gaps_below) {
+                if header.base_offset > next.max(contiguous_from) {
                     found.push(Damage::missing(segment, next..header.base_offset, position));
                 }
                 (position, next) = (position + header.size() as u64, header.next_offset());
@@ -61,7 +61,8 @@ pub(super) fn verify_each(
             }
         }
     }
-    if position == positions.end && next < offsets.end && (offsets.end > gaps_below || next < known_end) {
+    if position == positions.end && next < offsets.end && (offsets.end > contiguous_from || next < known_end)
+    {
         found.push(Damage::missing(segment, next..offsets.end, position));
     }
     Ok(found)
@@ -106,7 +107,7 @@ impl Scan<'_> {
             .extent
             .epochs
             .epoch_for_offset(header.last_offset())
-            .filter(|_| header.base_offset >= self.extent.gaps_below);
+            .filter(|_| header.base_offset >= self.extent.contiguous_from);
         if let Some(expected) = expected.filter(|it| *it != own_epoch) {
             return Ok(Err(format!("leader epoch {own_epoch}, expected {expected}")));
         }

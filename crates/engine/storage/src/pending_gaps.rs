@@ -17,12 +17,12 @@ use crate::segment::Segment;
 
 /// The range of a log that contains gaps not yet covered by the checkpoint.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Gaps {
+pub(crate) struct PendingGaps {
     pub(crate) from: Offset,
     pub(crate) to: Offset,
 }
 
-impl Gaps {
+impl PendingGaps {
     /// Records a gap if `batch` starts after `end`, the previous log end offset.
     pub(crate) fn add(gaps: &mut Option<Self>, end: Offset, batch: &BatchHeader) {
         if batch.base_offset > end {
