@@ -10,6 +10,7 @@ shellcheck -S warning "${scripts[@]}"
 mapfile -t scripts < <(find docker tests -name '*.py')
 "$bin/ruff" check --quiet --no-cache "${scripts[@]}"
 "$bin/mypy" --ignore-missing-imports --explicit-package-bases --no-error-summary --cache-dir=/dev/null "${scripts[@]}"
+cc -O2 -Wall -Wextra -Werror -S -o /dev/null tests/faults/volatile_drive.c
 tests/lint-web.sh
 tests/embedded/run.sh lint
 cd tests/clients/members/go

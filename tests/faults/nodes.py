@@ -5,16 +5,25 @@ The nodes run `OTTLA_BIN` (default: the debug build). With `SUBJECT=kafka` they 
 
 import os
 import shutil
+import signal
 import socket
 import subprocess
 import sys
 import tempfile
 import time
+import traceback
 from collections.abc import Callable, Mapping
 from pathlib import Path
-from typing import Self, TypeVar
+from typing import NoReturn, Self, TypeVar
 
-from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, TopicPartition
+from confluent_kafka import (
+    OFFSET_BEGINNING,
+    Consumer,
+    KafkaError,
+    Message,
+    Producer,
+    TopicPartition,
+)
 
 from . import wire
 
@@ -34,6 +43,19 @@ def until(condition: Callable[[], T | None], seconds: float, what: str) -> T:
             raise TimeoutError(f"not within {seconds} s: {what}")
         time.sleep(0.1)
     return result
+
+
+def run_and_exit(test: Callable[[], bool | None]) -> NoReturn:
+    """Runs a test, and exits with 1 if it raises an exception or returns False. SIGTERM unwinds the test, so that it stops its nodes."""
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit("terminated"))
+    has_passed = False
+    try:
+        has_passed = test() is not False
+    except BaseException:  # noqa: BLE001
+        traceback.print_exc()
+    sys.stdout.flush()
+    # Clients whose brokers are gone would delay an ordinary exit.
+    os._exit(0 if has_passed else 1)
 
 
 def kafka_home() -> Path:
@@ -63,6 +85,7 @@ class Cluster:
         self.kafka = kafka_home() if IS_KAFKA else None
         self.dir = Path(tempfile.mkdtemp(prefix="ottla-faults-"))
         self.keep = False
+        self.start_seconds = 180
         self.processes: dict[int, subprocess.Popen[bytes]] = {}
         self._ports = free_ports(2 * len(self.nodes))
 
@@ -140,14 +163,20 @@ class Cluster:
             view = self.metadata(node, [])
             return view is not None and node in view.brokers
 
-        until(is_live, 180, f"node {node + 1} is live")
+        until(is_live, self.start_seconds, f"node {node + 1} is live")
 
     def is_running(self, node: int) -> bool:
         return node in self.processes and self.processes[node].poll() is None
 
+    def server_log(self, node: int) -> str:
+        return (self.dir / str(node + 1) / "server.log").read_text(errors="replace")
+
+    def run_ottla(self, *args: str) -> subprocess.CompletedProcess[str]:
+        """Runs an `ottla` command against this cluster. The caller checks the exit code."""
+        return subprocess.run([OTTLA, *args, "--brokers", self.bootstrap], stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)
+
     def describe_exit(self, node: int) -> str:
-        log = (self.dir / str(node + 1) / "server.log").read_text(errors="replace")
-        return f"node {node + 1} exited with {self.processes[node].returncode}:\n{log[-1500:]}"
+        return f"node {node + 1} exited with {self.processes[node].returncode}:\n{self.server_log(node)[-1500:]}"
 
     def kill(self, *nodes: int) -> None:
         """Kills these nodes, or all, with SIGKILL."""
@@ -216,6 +245,23 @@ class Cluster:
         address = self.broker_address(self.brokers[0])
         until(lambda: wire.create_topic(address, topic, replicas, config or {}, 5) in (0, wire.TOPIC_ALREADY_EXISTS), 60, f"{topic} is created")
         until(lambda: all((view := self.metadata(node, [topic])) and topic in view.topics for node in self.brokers), 60, f"{topic} is known")
+
+
+def write_one_by_one(bootstrap: str, topic: str, count: int) -> dict[tuple[int, int], tuple[bytes | None, bytes | None]]:
+    """Writes records to partition 0, each after the acknowledgement of the previous one. Returns them as `read_all` does."""
+    written: dict[tuple[int, int], tuple[bytes | None, bytes | None]] = {}
+
+    def delivered(error: KafkaError | None, record: Message) -> None:
+        offset = record.offset()
+        assert error is None and offset is not None, error
+        written[0, offset] = (record.key(), record.value())
+
+    producer = Producer({"bootstrap.servers": bootstrap, "log_level": 0, "enable.idempotence": True, "linger.ms": 0})
+    for number in range(count):
+        producer.produce(topic, b"%d" % number, partition=0, on_delivery=delivered)
+        if producer.flush(120):
+            raise TimeoutError(f"failed to write to {topic}")
+    return written
 
 
 def read_all(bootstrap: str, topic: str, partitions: int) -> dict[tuple[int, int], tuple[bytes | None, bytes | None]]:

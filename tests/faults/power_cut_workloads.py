@@ -63,6 +63,8 @@ class Workload:
 class Records(Workload):
     """An idempotent producer of small batches, which the flush journal takes, and a few large ones, which it does not."""
 
+    LINGER_MS = 2
+
     def __init__(self, cluster: Cluster, topic: str, config: Mapping[str, object] | None = None, large_share: float = 0) -> None:
         super().__init__(cluster)
         self.create_topic(topic, PARTITIONS, config)
@@ -70,7 +72,7 @@ class Records(Workload):
         self.ledger: list[tuple[int, int, int]] = []  # partition, offset and number
         self.errors: Counter[str] = Counter()
         # A batch must fit into the smallest segment.
-        self.producer = Producer(self.settings({"enable.idempotence": True, "linger.ms": 2, "batch.size": 6000, "message.timeout.ms": 0}))
+        self.producer = Producer(self.settings({"enable.idempotence": True, "linger.ms": self.LINGER_MS, "batch.size": 6000, "message.timeout.ms": 0}))
 
     def send(self, partition: int, key: bytes | None, size: int | None, on_acknowledged: Callable[[int, int], None]) -> None:
         """Sends the next number, or a tombstone if there is no size. The callback gets the offset and the number."""
@@ -89,11 +91,13 @@ class Records(Workload):
         value = None if size is None else b"%012d" % number + b"x" * size
         self.producer.produce(self.topic, value, key, partition, on_delivery=delivered)
 
+    def append(self, partition: int, size: int) -> None:
+        self.send(partition, None, size, lambda offset, number: self.ledger.append((partition, offset, number)))
+
     def step(self) -> None:
         partition = random.randrange(PARTITIONS)
         for _ in range(random.randint(1, 6)):
-            size = 40000 if random.random() < self.large_share else random.randint(1, 300)
-            self.send(partition, None, size, lambda offset, number: self.ledger.append((partition, offset, number)))
+            self.append(partition, 40000 if random.random() < self.large_share else random.randint(1, 300))
         self.producer.poll(0)
         time.sleep(PAUSE_SECONDS)
 
@@ -117,6 +121,19 @@ class Records(Workload):
             yield f"{len(lost)} acknowledged records of {self.topic} are lost, the first at (partition, offset) {min(lost)}"
         if duplicates := sum(count > 1 for count in counts.values()):
             yield f"{duplicates} records of {self.topic} are stored twice"
+
+
+class Pipelined(Records):
+    """Single records in quick succession, which keep several journal frames in flight, and rare bursts that the journal does not take."""
+
+    LINGER_MS = 0
+
+    def step(self) -> None:
+        for _ in range(5 if random.random() < 0.003 else 0):
+            self.append(0, 30000)
+        self.append(random.randrange(PARTITIONS), 5000 if random.random() < 0.125 else 20)
+        self.producer.poll(0)
+        time.sleep(0.002)
 
 
 class Trims(Records):
@@ -186,16 +203,17 @@ class Compacted(Records):
 
 
 class Transactions(Workload):
-    def __init__(self, cluster: Cluster) -> None:
+    def __init__(self, cluster: Cluster, topic: str = "transactions", config: Mapping[str, object] | None = None) -> None:
         super().__init__(cluster)
-        self.create_topic("transactions", PARTITIONS, {"internal.segment.bytes": 20000})
+        self.create_topic(topic, PARTITIONS, config or {"internal.segment.bytes": 20000})
+        self.topic = topic
         self.producer: Producer | None = None
         self.allowed: dict[int, set[int]] = {}  # how many records of each transaction may be visible
         self.finish()
 
     def ready_producer(self) -> Producer:
         if self.producer is None:
-            producer = Producer(self.settings({"transactional.id": "ledger", "linger.ms": 1}))
+            producer = Producer(self.settings({"transactional.id": self.topic, "linger.ms": 1}))
             producer.init_transactions(120)
             self.producer = producer
         return self.producer
@@ -211,7 +229,7 @@ class Transactions(Workload):
             producer = self.ready_producer()
             producer.begin_transaction()
             for partition in range(PARTITIONS):
-                producer.produce("transactions", b"%012d" % number + b"x" * 200, partition=partition)
+                producer.produce(self.topic, b"%012d" % number + b"x" * 200, b"%d" % number, partition)
             if random.random() < 0.3:
                 producer.flush(60)
                 producer.abort_transaction(60)
@@ -225,9 +243,9 @@ class Transactions(Workload):
         time.sleep(PAUSE_SECONDS)
 
     def check(self) -> Iterator[str]:
-        counts = Counter(self.read("transactions").values())
+        counts = Counter(self.read(self.topic).values())
         if wrong := [(number, counts[number], allowed) for number, allowed in self.allowed.items() if counts[number] not in allowed]:
-            yield f"{len(wrong)} transactions are wrong; the first (number, visible records, allowed): {wrong[0]}"
+            yield f"{len(wrong)} transactions in {self.topic} are wrong; the first (number, visible records, allowed): {wrong[0]}"
 
 
 class Commits(Workload):

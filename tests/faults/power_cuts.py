@@ -4,30 +4,32 @@
     python -m tests.faults.power_cuts --nodes 1 --fs xfs
     python -m tests.faults.power_cuts --log-dirs 1          io_uring writes the flush journal; with two directories, threads do
     python -m tests.faults.power_cuts --no-fsync            the control: with Kafka's default flush.messages, it must report a loss
+    python -m tests.faults.power_cuts --volatile-cache      drives that lose or tear unflushed writes; needs FUSE and a C compiler
+    python -m tests.faults.power_cuts --volatile-cache --lying-drive      its control, which must report a loss
+
+With --volatile-cache, the load is heavier, and no node may report damage. After some cuts, one node stays down until the others are
+checked, which tests each follower's claim of durability.
 
 The clients keep running, so their retries are tested too. The seed fixes the sequence of faults, but not their timing.
 """
 
 import argparse
-import os
 import random
 import re
-import signal
-import sys
 import threading
 import time
 import traceback
-from collections.abc import Callable, Mapping
-from contextlib import suppress
+from collections.abc import Callable
 from itertools import cycle
-from pathlib import Path
 
 from confluent_kafka import KafkaException
 
 from . import power_cut_workloads as workloads
-from .disk import Disk, enter_private_mount_namespace
-from .nodes import Cluster, until
+from .disk import enter_private_mount_namespace
+from .nodes import run_and_exit, until
+from .power_cut_clusters import ClusterOnDisks, ClusterOnVolatileDrives, Machines
 from .power_cut_workloads import Workload
+from .volatile_disk import DriveOptions
 
 CONFIG = {
     "auto.create.topics.enable": "false",
@@ -42,59 +44,8 @@ CONFIG = {
     "remote.log.manager.task.interval.ms": 500,
     "rlmm.config.remote.log.metadata.topic.num.partitions": 1,
 }
-
-
-def io_uring_writes(pid: int) -> int:
-    """Returns the number of writes that the process has submitted to io_uring."""
-    count = 0
-    for info in Path(f"/proc/{pid}/fdinfo").glob("*"):
-        with suppress(OSError):
-            count += sum(int(tail) for tail in re.findall(r"^SqTail:\s*(\d+)", info.read_text(), re.MULTILINE))
-    return count
-
-
-class ClusterOnDisks(Cluster):
-    """Each node has one disk with its log directories. Remote storage is a folder that keeps its power."""
-
-    def __init__(self, nodes: int, kinds: list[str], config: Mapping[str, object], log_dirs: int = 2) -> None:
-        super().__init__(nodes, config=config)
-        self.log_dir_names = ("first", "second")[:log_dirs]
-        self.io_uring_writes = 0
-        self.disks = [Disk(self.dir / str(node + 1) / "disk", kind) for node, kind in zip(self.nodes, cycle(kinds))]
-        (self.dir / "remote").mkdir()
-
-    def log_dir(self, node: int) -> Path:
-        return self.log_dirs(node)[0]
-
-    def log_dirs(self, node: int) -> list[Path]:
-        return [self.disks[node].path / name for name in self.log_dir_names]
-
-    def properties(self, node: int) -> dict[str, object]:
-        return super().properties(node) | {
-            "log.dirs": ",".join(map(str, self.log_dirs(node))),
-            "ottla.remote.storage": f"file://{self.dir}/remote",
-        }
-
-    def cut_power(self, nodes: list[int], is_reboot: bool) -> None:
-        """Cuts the power of these nodes at once, and mounts their disks again. The nodes stay down."""
-        for node in nodes:
-            self.processes[node].send_signal(signal.SIGSTOP)
-            self.io_uring_writes += io_uring_writes(self.processes[node].pid)
-        for node in nodes:
-            self.disks[node].cut()
-        self.kill(*nodes)
-        for node in nodes:
-            self.disks[node].unmount()
-            self.disks[node].mount()
-            # A reboot changes the kernel's boot id. Otherwise this is a disk that was restored under a running system.
-            for marker in self.disks[node].path.glob("*/.boot_id") if is_reboot else ():
-                marker.write_text("00000000-0000-0000-0000-000000000000\n")
-
-    def close(self) -> None:
-        self.kill()
-        for disk in self.disks:
-            disk.unmount()
-        super().close()
+# Log lines that mean a torn write was mistaken for damage, or worse.
+ALARMS = re.compile("damage|missing records|failed to open a log|corrupt;|is a copy|lacks committed|is lost|panic")
 
 
 class Faults:
@@ -102,9 +53,15 @@ class Faults:
 
     def __init__(self, cluster: ClusterOnDisks, seed: int) -> None:
         self.cluster, self.random = cluster, random.Random(seed)
+        # The node that stays down after the next cut, until the others are checked.
+        self.absent: int | None = None
         self.preludes: list[Callable[[], None]] = [self.under_load, self.after_a_kill, self.after_a_clean_stop, self.during_recovery]
         if len(cluster.nodes) >= 3:
             self.preludes += [self.after_a_rolling_restart, self.after_one_node_lost_power]
+        self.is_volatile = isinstance(cluster, ClusterOnVolatileDrives)
+        if self.is_volatile:
+            # The drives' caches are fullest under load.
+            self.preludes += [self.under_load] * 2 + [self.before_a_partial_boot if len(cluster.nodes) >= 3 else self.under_load] * 3
         self.random.shuffle(self.preludes)
 
     def pause(self, least: float, most: float) -> None:
@@ -112,6 +69,10 @@ class Faults:
 
     def under_load(self) -> None:
         self.pause(0, 4)
+
+    def before_a_partial_boot(self) -> None:
+        self.under_load()
+        self.absent = self.random.choice(self.cluster.nodes)
 
     def after_a_kill(self) -> None:
         self.cluster.kill()
@@ -151,7 +112,9 @@ class Faults:
     def boot(self) -> None:
         """One node may boot late, so that the others can elect leaders without it."""
         *early, late = self.random.sample(self.cluster.nodes, len(self.cluster.nodes))
-        if len(early) >= 2 and self.random.random() < 0.5:
+        if self.absent is not None:
+            self.cluster.start(*(node for node in self.cluster.nodes if node != self.absent))
+        elif len(early) >= 2 and self.random.random() < 0.5:
             self.cluster.start(*early)
             self.pause(0, 3)
             self.cluster.start(late)
@@ -172,6 +135,10 @@ def create_workloads(cluster: ClusterOnDisks) -> dict[str, Workload]:
         "commits": workloads.Commits(cluster),
         "topics": workloads.Topics(cluster),
     }
+    if isinstance(cluster, ClusterOnVolatileDrives):
+        compacted = {"internal.segment.bytes": 3000, "cleanup.policy": "compact", "min.cleanable.dirty.ratio": 0.05}
+        loads["pipelined"] = workloads.Pipelined(cluster, "pipelined")
+        loads["compacted transactions"] = workloads.Transactions(cluster, "compacted-transactions", compacted)
     if len(cluster.log_dir_names) > 1:
         moved = ["small-segments", "tiered", "trimmed", "expiring", "compacted", "transactions"]
         loads["moves"] = workloads.Moves(cluster, moved, cluster.log_dirs)
@@ -194,6 +161,10 @@ def anomalies(loads: list[Workload]) -> list[str]:
             return [anomaly for wrong in found.values() for anomaly in wrong]
         loads = list(found)
         time.sleep(1)
+
+
+def alarms(cluster: ClusterOnDisks) -> list[str]:
+    return [line[:400] for node in cluster.nodes for line in cluster.server_log(node).splitlines() if ALARMS.search(line)][:3]
 
 
 def run_one_cut(faults: Faults, prelude: Callable[[], None], loads: list[Workload]) -> list[str]:
@@ -221,13 +192,24 @@ def run_one_cut(faults: Faults, prelude: Callable[[], None], loads: list[Workloa
         thread.join(180)
     if any(thread.is_alive() for thread in threads):
         return [*errors, "a client hangs"]
+    if faults.absent is not None:
+        errors += anomalies(loads)
+        faults.cluster.start(faults.absent)
+        faults.absent = None
     until(faults.cluster.is_in_sync, 180, "all replicas are in sync")
-    return errors + anomalies(loads)
+    return errors + anomalies(loads) + (alarms(faults.cluster) if faults.is_volatile else [])
+
+
+def create_cluster(args: argparse.Namespace) -> ClusterOnDisks:
+    config = CONFIG | {"log.flush.interval.messages": 2**63 - 1 if args.no_fsync else 1}
+    machines = Machines(args.nodes, args.fs.split(","), args.mount, args.log_dirs or (1 if args.volatile_cache else 2), not args.no_io_uring)
+    if args.volatile_cache:
+        return ClusterOnVolatileDrives(machines, config, DriveOptions(args.sector or 512, args.seed, args.lying_drive))
+    return ClusterOnDisks(machines, config)
 
 
 def run(args: argparse.Namespace) -> bool:
-    config = CONFIG | {"log.flush.interval.messages": 2**63 - 1 if args.no_fsync else 1}
-    with ClusterOnDisks(args.nodes, args.fs.split(","), config, args.log_dirs) as cluster:
+    with create_cluster(args) as cluster:
         faults, loads = Faults(cluster, args.seed), create_workloads(cluster)
         for number, prelude in zip(range(1, args.cuts + 1), cycle(faults.preludes)):
             wrong = run_one_cut(faults, prelude, list(loads.values()))
@@ -236,29 +218,28 @@ def run(args: argparse.Namespace) -> bool:
                 cluster.keep = True
                 return False
     print(f"{args.cuts} cuts on {args.fs} lost nothing of:", ", ".join(f"{name} {load.acknowledged}" for name, load in loads.items()))
-    print(f"io_uring wrote {cluster.io_uring_writes} frames of the flush journals")
+    print(cluster.statistics())
     return True
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--nodes", type=int, default=3)
-    parser.add_argument("--fs", default="ext4,xfs", help="the nodes' file systems, in turn")
-    parser.add_argument("--log-dirs", type=int, choices=[1, 2], default=2)
+    parser.add_argument("--fs", default="ext4,xfs", help="the nodes' file systems, in turn; with --volatile-cache also btrfs")
+    parser.add_argument("--mount", default="defaults", metavar="OPTIONS", help="such as data=writeback")
+    parser.add_argument("--log-dirs", type=int, choices=[1, 2], help="default: 2, or 1 with --volatile-cache")
     parser.add_argument("--cuts", type=int, default=6)
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--no-fsync", action="store_true")
+    parser.add_argument("--no-io-uring", action="store_true", help="refuse io_uring with a seccomp filter, as Docker does")
+    parser.add_argument("--volatile-cache", action="store_true")
+    parser.add_argument("--sector", type=int, choices=[512, 4096], help="the unit in which writes are torn; default: 512")
+    parser.add_argument("--lying-drive", action="store_true", help="a flush skips the last 200 ms of writes")
     args = parser.parse_args()
+    if (args.sector or args.lying_drive or "btrfs" in args.fs) and not args.volatile_cache:
+        parser.error("--sector, --lying-drive and btrfs need --volatile-cache")
     enter_private_mount_namespace()
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit("terminated"))
-    has_passed = False
-    try:
-        has_passed = run(args)
-    except BaseException:  # noqa: BLE001
-        traceback.print_exc()
-    sys.stdout.flush()
-    # Clients whose brokers are gone would delay an ordinary exit.
-    os._exit(0 if has_passed else 1)
+    run_and_exit(lambda: run(args))
 
 
 if __name__ == "__main__":
