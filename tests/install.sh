@@ -29,6 +29,7 @@ programs=(
 [ "$(id -u)" != 0 ] || programs+=(
   docker:dockerd:docker.io docker:docker:docker.io docker:docker-compose:docker-compose docker:iptables:iptables
   netns:ip:iproute2 netns:nft:nftables netns:sysctl:procps xfs:mkfs.xfs:xfsprogs xfs:mkfs.ext4:e2fsprogs
+  fuse:fuse-overlayfs:fuse-overlayfs fuse:mkfs.ext4:e2fsprogs
 )
 
 # Sets `missing` to the unmet requirements, and `packages` to the Debian packages that would meet them.
