@@ -65,6 +65,7 @@ mod storage {
     mod log_dirs;
     mod mapped_segments;
     mod power_cuts;
+    mod recovery;
     mod resource_exhaustion;
 }
 
