@@ -4,13 +4,13 @@
 #   tests/run.sh [--install] [--skip STEP]... [STEP...]
 #
 # Steps: format clippy tier1 benches lints deny docs manual chart tier2. All of them run unless some are named.
-# The steps of tests/wide.sh run only if they are named: kafka packages containers matrix codec.
+# The steps of tests/wide.sh run only if they are named: kafka packages containers matrix upgrade codec.
 # --install installs missing system packages. Without it they are listed, and whatever needs them is reported as skipped.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
 default_steps=(format clippy tier1 benches lints deny docs manual chart tier2)
-all_steps=("${default_steps[@]}" kafka packages containers matrix codec)
+all_steps=("${default_steps[@]}" kafka packages containers matrix upgrade codec)
 usage() { echo "usage: tests/run.sh [--install] [--skip STEP]... [STEP...]; steps: ${all_steps[*]}" >&2; exit 2; }
 contains() { [[ " ${*:2} " == *" $1 "* ]]; } # WORD LIST...
 chosen=() excluded=() install=()
@@ -76,6 +76,13 @@ step_chart() {
   OTTLA_BIN=${OTTLA_BIN:-${CARGO_TARGET_DIR:-$PWD/target}/debug/ottla} HELM=$cache/helm/bin/helm "$cache/venv/bin/python" -B tests/packaging/chart.py
 }
 step_containers() { needs docker kcat python; tests/packaging/docker.sh; }
+step_upgrade() {
+  local previous
+  needs python
+  previous=$(tests/upgrade/previous.sh)
+  OTTLA_PREVIOUS_BIN=$previous OTTLA_BIN=${OTTLA_BIN:-${CARGO_TARGET_DIR:-$PWD/target}/debug/ottla} \
+    "${OTTLA_CACHE:-$HOME/.cache/ottla}/venv/bin/python" -B -m tests.upgrade
+}
 
 step_tier2() { run_marked_tests tier2; }
 step_matrix() { run_marked_tests matrix; }
@@ -127,7 +134,7 @@ run() {
 
 can_mount() { mkdir "$logs/mount" && mount -t tmpfs none "$logs/mount" 2> /dev/null && umount "$logs/mount"; }
 
-if is_chosen benches lints deny manual kafka packages chart containers tier2 matrix; then
+if is_chosen benches lints deny manual kafka packages chart containers tier2 matrix upgrade; then
   echo "== install"
   tests/install.sh "${install[@]}"
 fi
@@ -138,7 +145,7 @@ run format
 run clippy
 run tier1
 run benches
-! is_chosen manual kafka packages chart containers tier2 matrix || cargo test --locked --no-run --quiet
+! is_chosen manual kafka packages chart containers tier2 matrix upgrade || cargo test --locked --no-run --quiet
 # The static checks compute while the system tests mostly wait, so they run side by side, at a lower priority. They must end before
 # `tier2` starts, which needs Cargo's lock on the build directory.
 (renice -n 15 -p $BASHPID > /dev/null; run docs; run lints; run chart; run deny) > "$logs/static" 2>&1 &
@@ -155,6 +162,7 @@ run tier2
 run matrix
 wait $beside || touch "$logs/failed"
 cat "$logs/beside"
+run upgrade
 # Last, because it relinks the binary that the other steps run.
 run codec
 

@@ -6,7 +6,7 @@
 set -euo pipefail
 shopt -s inherit_errexit
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
-steps=(kafka packages containers matrix codec)
+steps=(kafka packages containers matrix upgrade codec)
 record=tests/wide.lock
 
 # inputs STEP: prints Git pathspecs. Most of the product is left out, because it changes in every commit.
@@ -25,6 +25,7 @@ inputs() {
     # The module of each listed test, with its submodules.
     sed -n '/^[a-z]/{ s/::[^:]*$//; s,::,/,g; s,.*,tests/&.rs\ntests/&/,p; }' tests/wide-tests.txt
     ;;
+  upgrade) echo tests/upgrade ;;
   codec) printf '%s\n' 'crates/protocol/src/messages*' 'crates/protocol/src/wire*' crates/common/protocol-derive/src tests/protocol/codec ;;
   esac
 }
@@ -34,7 +35,8 @@ fingerprint() {
   local paths file hash
   mapfile -t paths < <(inputs "$1")
   hash=$({
-    grep '^checksum' Cargo.lock
+    # `upgrade` first builds the previous release, which is too slow for every update of a crate.
+    [ "$1" = upgrade ] || grep '^checksum' Cargo.lock
     git ls-files -z --cached --others --exclude-standard -- "${paths[@]}" | LC_ALL=C sort -zu |
       while IFS= read -rd '' file; do [ ! -f "$file" ] || printf '%s\0' "$file"; done | xargs -0r sha256sum
   } | sha256sum)
