@@ -13,6 +13,8 @@ pub struct Damage {
     pub reason: String,
     /// A repair has found no intact copy, so readers should not retry.
     pub has_no_copy: bool,
+    /// The bytes are gone, because a file was cut or removed.
+    pub is_missing: bool,
     /// The base offset of the segment.
     pub segment: Offset,
     pub(crate) positions: Range<u64>,
@@ -30,6 +32,7 @@ impl Damage {
             to,
             reason: "the batches are missing".to_owned(),
             has_no_copy: false,
+            is_missing: true,
             segment,
             positions: position..position,
         }

@@ -66,6 +66,20 @@ impl StorageError {
         }
     }
 
+    /// Returns the file that is not as it was written, if that is the cause. Such an error lasts until the file is repaired.
+    pub(crate) fn damaged_file(&self) -> Option<&Path> {
+        use io::ErrorKind::{InvalidData, IsADirectory, NotFound, PermissionDenied, UnexpectedEof};
+        match self {
+            Self::Corrupt { path, .. } => Some(path),
+            Self::Io { path, source } => matches!(
+                source.kind(),
+                NotFound | UnexpectedEof | InvalidData | PermissionDenied | IsADirectory
+            )
+            .then_some(path),
+            _ => None,
+        }
+    }
+
     /// Returns whether the disk has failed or disappeared, which makes its directory unusable.
     #[must_use]
     pub fn is_disk_failure(&self) -> bool {

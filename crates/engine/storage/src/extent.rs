@@ -19,8 +19,10 @@ pub struct Extent {
     pub(crate) contiguous_from: Offset,
     /// It is known to have had a batch that ends here or later.
     pub(crate) known_end: Offset,
-    /// The log's leader epochs, or none. They are compared from `contiguous_from` on: earlier batches may be of another program.
+    /// The log's leader epochs, or none.
     pub(crate) epochs: LeaderEpochCache,
+    /// The end of the offsets that `epochs` describes.
+    pub(crate) epochs_below: Offset,
     /// The number of the log's truncations so far.
     pub(crate) truncations: u64,
 }
@@ -36,6 +38,7 @@ impl Extent {
             offsets,
             contiguous_from: limits.contiguous_from,
             epochs: LeaderEpochCache::default(),
+            epochs_below: Offset(i64::MAX),
             truncations: 0,
         }
     }

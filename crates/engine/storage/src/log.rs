@@ -26,9 +26,11 @@ mod gaps;
 mod hold;
 mod journaled;
 mod lost_markers;
+mod outcomes;
 mod padding;
 mod producers;
 mod read;
+mod removed_files;
 pub(crate) mod retention;
 mod stored;
 mod summary;
@@ -57,7 +59,7 @@ use crate::location::LogLocation;
 use crate::pending_gaps::PendingGaps;
 use crate::producer_state::ProducerState;
 pub use crate::reader::{LogRead, LogSlice};
-use crate::recovery::{Loaded, Opening, Trust, load};
+use crate::recovery::{Facts, Loaded, Stop, load};
 pub use crate::recovery::{MissingRecords, OpenHint, RecoveryReport};
 pub use ahead::Preparation;
 pub use append::AppendInfo;
@@ -122,10 +124,11 @@ pub struct Log {
 impl Log {
     /// Opens the log in `dir`, or an empty log if the directory does not exist. After an unclean shutdown,
     /// batches past the recovery point are verified, and the log is truncated at the first invalid one. A log
-    /// that ends before its recovery point opens too: the caller must check [`RecoveryReport::missing`].
+    /// that ends before its recovery point opens too: the caller must check [`RecoveryReport::missing`]. So does one with
+    /// earlier [damage](Self::damage).
     ///
     /// # Errors
-    /// `Corrupt` if a batch below the recovery point is damaged; `Io`.
+    /// `Io`.
     #[expect(clippy::too_many_arguments, reason = "the arguments have distinct types, and all are required")]
     pub fn open(
         fs: Arc<dyn Fs>,
@@ -136,12 +139,11 @@ impl Log {
         hint: OpenHint,
         now: Millis,
     ) -> Result<(Self, RecoveryReport), StorageError> {
-        let trust = if hint.clean_shutdown { Trust::Closed } else { Trust::Flushed };
         Self::open_with(
             LogLocation::new(fs, dir),
             (partition, topic_id),
             config,
-            Opening::own(hint, trust),
+            Facts::of(hint, Stop::MachineDied),
             &[],
             now,
         )
@@ -163,12 +165,11 @@ impl Log {
         hint: OpenHint,
         now: Millis,
     ) -> Result<(Self, RecoveryReport), StorageError> {
-        let trust = if hint.clean_shutdown { Trust::Closed } else { Trust::Written };
         Self::open_with(
             LogLocation::new(fs, dir),
             (partition, topic_id),
             config,
-            Opening::own(hint, trust),
+            Facts::of(hint, Stop::ProcessDied),
             &[],
             now,
         )
@@ -190,7 +191,7 @@ impl Log {
             LogLocation::of_copy(fs, dir),
             id,
             config,
-            Opening::own(hint, Trust::Flushed),
+            Facts::of(hint, Stop::MachineDied),
             &[],
             now,
         )
@@ -202,22 +203,23 @@ impl Log {
         location: LogLocation,
         (partition, topic_id): (TopicPartition, Uuid),
         config: LogConfig,
-        opening: Opening,
+        facts: Facts,
         journaled: &[JournaledTail],
         now: Millis,
     ) -> Result<(Self, RecoveryReport), StorageError> {
-        let (location, Opening { hint, origin, summary, .. }) = (Arc::new(location), opening);
+        let location = Arc::new(location);
         let Loaded {
             log_start_offset,
             log_end_offset,
             recovery_point,
             gaps,
+            segments_adjoin_from,
             epochs,
             producers,
             files,
             report,
-        } = load(&location, &config, opening, !journaled.is_empty(), now)?;
-        let checkpointed_start = hint.log_start_offset.unwrap_or(Offset(0));
+        } = load(&location, &config, facts, now)?;
+        let checkpointed_start = facts.log_start_offset.unwrap_or(Offset(0));
         let tiered = config.tiered.map(|_| Tiered::beginning_at(checkpointed_start));
         let mut log = Self {
             location,
@@ -234,8 +236,8 @@ impl Log {
             pending_gaps: gaps,
             declared_limits: GapLimits {
                 // Without a summary, nothing tells which of the gaps are legitimate.
-                contiguous_from: summary.map_or(log_end_offset, |it| it.contiguous_from),
-                segments_adjoin_from: summary.and_then(|it| it.segments_adjoin_from).unwrap_or_default(),
+                contiguous_from: facts.summary.map_or(log_end_offset, |it| it.contiguous_from),
+                segments_adjoin_from: segments_adjoin_from.unwrap_or_default(),
             },
             epochs,
             producers,
@@ -248,10 +250,10 @@ impl Log {
             is_checkpointed: true,
             tiered,
         };
-        log.accept_unrecorded_holes(opening);
+        log.accept_unrecorded_holes(segments_adjoin_from.is_some());
         log.find_emptied_segments()?;
         if !journaled.is_empty() {
-            log.is_checkpointed = hint.is_verified(origin);
+            log.is_checkpointed = facts.is_checkpointed();
             log.append_journaled(journaled, checkpointed_start, now)?;
         }
         log.check();

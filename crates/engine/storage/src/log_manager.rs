@@ -28,12 +28,11 @@ mod lost_files;
 mod maintenance;
 mod managed_log;
 mod old_files;
+mod open_log;
 mod recover;
 mod retention;
-mod short_logs;
 mod stopped_dir;
 mod tiered;
-mod trust;
 mod undeleted;
 mod unreadable;
 
@@ -52,13 +51,14 @@ use crate::checkpoint::TextFileError;
 use crate::error::StorageError;
 use crate::fs::Fs;
 use crate::log::MissingRecords;
+pub use crate::recovery::Redundancy;
 use crate::reserve::{ReservedFs, User};
 use active_logs::ActiveLogs;
 pub use closed::ClosedLog;
 use deletions::Deletions;
 use duplicates::Duplicates;
 pub use future_log::FutureLog;
-pub use log_dir::{CLEAN_SHUTDOWN, FoundDamage, LOCK_FILE, LogDir, RESTORED, is_of_kafka};
+pub use log_dir::{CLEAN_SHUTDOWN, FoundDamage, LOCK_FILE, LogDir, QUORUM_MEMBER, RESTORED, is_of_kafka};
 pub(crate) use log_dir::{IDENTITY, Suspicion};
 pub use managed_log::{LogGone, LogGuard, LogListener, ManagedLog};
 use old_files::OldFiles;
@@ -66,8 +66,8 @@ pub(crate) use recover::Known;
 use retention::ClosedLogScan;
 pub use retention::RetentionPass;
 pub use stopped_dir::{StoppedDir, StoppedDirError};
-pub use trust::Redundancy;
 use undeleted::KeptTopics;
+pub use unreadable::INCOMPLETE_DIR;
 use unreadable::Unreadable;
 
 /// The log directories, and the identity that they must have or are formatted with.
@@ -177,7 +177,7 @@ pub struct LogManager {
 pub struct LogPlacement {
     pub partition: TopicPartition,
     pub topic_id: Uuid,
-    /// The ID of the log directory, or [`Uuid::LOST_DIR`] if the log cannot be opened.
+    /// The ID of the log directory, or [`Uuid::LOST_DIR`] or [`INCOMPLETE_DIR`] if the log cannot be opened.
     pub dir: Uuid,
 }
 

@@ -6,6 +6,7 @@ use model::{EndTxnMarker, Millis, Offset, TransactionMarker};
 
 use crate::error::StorageError;
 use crate::fs::mapped_reads::inspect;
+use crate::producer_snapshots::load_snapshot_up_to;
 use crate::producer_state::ProducerState;
 use crate::segment::Segment;
 use crate::txn_index::AbortedTxn;
@@ -82,6 +83,18 @@ pub(crate) fn remember_batches(
     Ok(())
 }
 
+/// Returns the first offset of the earliest transaction that is open at `offset`, or `offset` if there is none.
+pub(crate) fn first_undecided_at(
+    segments: &[Segment],
+    offset: Offset,
+    now: Millis,
+) -> Result<Offset, StorageError> {
+    let Some(first) = segments.first() else { return Ok(offset) };
+    let (from, mut producers) = load_snapshot_up_to(first.location(), offset)?;
+    replay(segments, from, offset, &mut producers, now)?;
+    Ok(producers.first_undecided_offset().unwrap_or(offset))
+}
+
 /// Applies the batches between two offsets to the producer state, and returns the transactions that they
 /// abort. Records below the log start offset are included if they still exist: they may hold the marker of a
 /// transaction that is open in the snapshot.
@@ -101,17 +114,13 @@ pub(crate) fn replay(
     }
     let from = from.max(first_base);
     let first = segments.partition_point(|segment| segment.base_offset <= from).saturating_sub(1);
-    let parts = segments
-        .iter()
-        .skip(first)
-        .flat_map(|segment| segment.intact_parts().map(move |part| (segment, part)));
-    for (segment, (positions, _)) in parts.filter(|(_, (_, end))| *end > from) {
+    for segment in segments.iter().skip(first) {
         if segment.base_offset >= to || from >= to {
             break;
         }
-        let Some(start) = segment.find_within(from, positions.clone())? else { continue };
+        let Some(start) = segment.find(from)? else { continue };
         let (file, path) = (segment.file()?, segment.path());
-        let mut scan = segment.scan(&*file, &path, start.position, positions.end);
+        let mut scan = segment.scan(&*file, &path, start.position, segment.size);
         while let Some((position, header)) = scan.next()? {
             if header.base_offset >= to {
                 break;

@@ -10,6 +10,7 @@ use bytes::Bytes;
 use model::batch::{BATCH_HEADER_LEN, BatchHeader};
 use model::{Millis, Offset, clamp};
 
+use crate::damage::Damage;
 use crate::error::StorageError;
 use crate::extent::Extent;
 use crate::fs::in_memory::InMemory;
@@ -247,6 +248,8 @@ pub(crate) struct HeaderScan<'a> {
     path: &'a Path,
     position: u64,
     end: u64,
+    /// The ranges that the scan has yet to skip.
+    damage: &'a [Damage],
     chunk: [u8; CHUNK_BYTES],
     /// Used instead of `chunk` when it is not empty.
     long_chunk: Vec<u8>,
@@ -267,6 +270,7 @@ impl<'a> HeaderScan<'a> {
             path,
             position,
             end,
+            damage: &[],
             chunk,
             long_chunk,
             chunk_position: 0,
@@ -276,8 +280,18 @@ impl<'a> HeaderScan<'a> {
         }
     }
 
+    /// Makes the scan skip these ranges, which must be in order.
+    pub(crate) fn skip(&mut self, damage: &'a [Damage]) {
+        self.damage = damage;
+    }
+
     /// Returns the position and header of the next batch.
     pub(crate) fn next(&mut self) -> Result<Option<(u64, BatchHeader)>, StorageError> {
+        while let Some((first, rest)) =
+            self.damage.split_first().filter(|(it, _)| it.positions.start <= self.position)
+        {
+            (self.position, self.damage) = (self.position.max(first.positions.end), rest);
+        }
         if self.position >= self.end {
             return Ok(None);
         }

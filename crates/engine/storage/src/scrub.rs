@@ -25,11 +25,12 @@ use crate::cleaner::Pace;
 use crate::damage::Damage;
 use crate::error::StorageError;
 use crate::extent::Extent;
-use crate::fs::{Fs, Open, serving};
+use crate::fs::{File, Fs, Open, serving};
 use crate::gap_limits::GapLimits;
 use crate::location::{LOG_SUFFIX, parse_file_name};
 use crate::log::{Log, LogSlice, SegmentToCopy};
 use crate::log_manager::{Known, LogDir, LogManager, ManagedLog, Suspicion, dir_name};
+use crate::meta_properties::META_PROPERTIES;
 use crate::sparse_batches::SparseBatches;
 use crate::summary::Summary;
 use crate::verify::{verify, verify_each};
@@ -85,6 +86,8 @@ impl Scrubber {
         let (resume_at, mut stored_at) = (self.progress.lock().next.clone(), pace.monotonic());
         for partition in self.logs.partitions_in(&self.dir) {
             let dir = self.dir.path().join(dir_name(&partition));
+            // Maintenance notices the removed files of an open log.
+            self.logs.activate(&partition);
             for extent in self.extents(&partition, &dir) {
                 let position = Some((partition.clone(), extent.segment));
                 if position < resume_at {
@@ -114,7 +117,7 @@ impl Scrubber {
         self.store();
     }
 
-    /// Returns the durable part of each of the log's segments.
+    /// Returns the durable part of each of the log's segments. Raises a suspicion if the first ones are missing.
     fn extents(&self, partition: &TopicPartition, dir: &Path) -> Vec<Extent> {
         let names = self.dir.fs().read_dir(dir).unwrap_or_default();
         let files = names.iter().filter_map(|name| parse_file_name(name));
@@ -127,6 +130,9 @@ impl Scrubber {
         let extents = bases.iter().zip(ends).filter(|(base, end)| *end > start.max(**base));
         let limits =
             self.dir.summary(partition).map_or(GapLimits::UNLIMITED, Summary::gap_limits).at_least(start);
+        if start < flushed && bases.first().is_none_or(|first| !limits.allows_hole_before(*first)) {
+            self.dir.suspect(partition, start, Suspicion::Invalid);
+        }
         extents.map(|(base, end)| Extent::of_segment(*base..end, u64::MAX, limits)).collect()
     }
 
@@ -158,8 +164,13 @@ impl Scrubber {
         let structure = log.structure();
         let Some(segment) = log.lock().ok().and_then(|log| log.segment_at(offset)) else { return Ok(()) };
         let base_offset = segment.shape.base_offset;
-        let found = verify_file(self.dir.fs(), &segment.path, &segment.extent, Some(pace))
-            .map_err(|error| StorageError::io(&segment.path, error))?;
+        let is_removed = matches!(self.dir.fs().file_len(&segment.path), Err(error) if error.kind() == io::ErrorKind::NotFound);
+        let still_open = if is_removed { self.replace_removed_file(log, base_offset)? } else { None };
+        let found = match &still_open {
+            Some(file) => verify(&**file, &segment.extent, Some(pace)),
+            None => verify_file(self.dir.fs(), &segment.path, &segment.extent, Some(pace)),
+        };
+        let found = found.map_err(|error| StorageError::io(&segment.path, error))?;
         let Some(mut locked) = log.lock().ok().filter(|_| !pace.is_stopping()) else { return Ok(()) };
         // Opening a log finds some damage without reporting it.
         let known =
@@ -180,23 +191,39 @@ impl Scrubber {
             ));
         }
         let needs_copy = found.iter().any(|damage| damage.to > locked.log_start_offset());
-        let needs_rewrite = !found.is_empty() || suspicion == Suspicion::ReadFailed;
-        locked.set_damage(base_offset, found);
+        let needs_rewrite = !found.is_empty() || suspicion == Suspicion::ReadFailed || still_open.is_some();
+        let has_unknown_outcomes = locked.set_damage(base_offset, found);
         drop((locked, structure));
         if needs_copy {
             self.damaged.lock().insert(log.partition().clone(), Arc::downgrade(log));
-        } else if needs_rewrite {
+        } else if needs_rewrite || has_unknown_outcomes {
             match repair(log, base_offset, &mut |_| Err(RepairError::Interrupted), pace) {
                 Ok(()) => {
-                    tracing::warn!(path = %segment.path.display(), "rewrote a segment whose index or deleted records were damaged; check the disk");
+                    tracing::warn!(path = %segment.path.display(), "rewrote a segment whose files were damaged or removed, without loss; check the disk");
                     self.dir.count_damage(&segment.path.display());
                 }
                 Err(RepairError::Storage(error)) => return Err(error),
+                Err(_) if has_unknown_outcomes => self.dir.suspect(log.partition(), offset, suspicion),
                 // The next read that fails tries again.
                 Err(_) => {}
             }
         }
         Ok(())
+    }
+
+    /// See [`Log::replace_removed_file`]. If the whole log directory was emptied, it goes offline instead: a few saved logs would
+    /// make it pass for its former self.
+    fn replace_removed_file(
+        &self,
+        log: &ManagedLog,
+        base_offset: Offset,
+    ) -> Result<Option<Arc<dyn File>>, StorageError> {
+        let identity = self.dir.path().join(META_PROPERTIES);
+        if !self.dir.fs().exists(&identity) {
+            self.dir.take_offline(&io::Error::other("its files were removed while the node was running"));
+            return Err(StorageError::io(&identity, io::ErrorKind::NotFound.into()));
+        }
+        log.lock().map_or(Ok(None), |mut log| log.replace_removed_file(base_offset))
     }
 
     /// Returns the logs with known damage.
@@ -274,7 +301,16 @@ pub fn check_read(log: &ManagedLog, slice: &LogSlice, extent: &Extent) -> Result
     let found = serving::run_blocking_read(|| {
         let epochs = log.lock().map(|log| log.epochs().clone()).unwrap_or_default();
         let with_epochs = Extent { epochs, ..extent.clone() };
-        match verify_each(slice.source(), &with_epochs, None, &mut |header| sparse.note(header))? {
+        let mut position = extent.positions.start;
+        let mut found = verify_each(slice.source(), &with_epochs, None, &mut |header| {
+            position += header.size() as u64;
+            sparse.note(header);
+        })?;
+        // The search for the end of the read has skipped a batch whose offset is too low.
+        if found.is_empty() && position < extent.positions.end {
+            found.push(Damage::missing(extent.segment, extent.offsets.clone(), position));
+        }
+        match found {
             found if found.is_empty() || log.lock().is_ok_and(|log| !log.is_outdated(extent)) => Ok(found),
             _ => Err(io::Error::other("the log was truncated during the read")),
         }
@@ -315,7 +351,7 @@ fn is_readable(log: &ManagedLog, offset: Offset, bytes: usize) -> bool {
         Ok(read) => {
             read.slice.zip(read.extent).is_none_or(|(slice, extent)| check_read(log, &slice, &extent).is_ok())
         }
-        Err(error) => !matches!(error, StorageError::Corrupt { .. }),
+        Err(error) => error.damaged_file().is_none(),
     }
 }
 

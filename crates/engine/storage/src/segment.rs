@@ -1,5 +1,7 @@
 //! One segment: a file of record batches and its indexes.
 
+mod checks;
+
 use std::ops::Range;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -50,6 +52,8 @@ pub(crate) struct Segment {
     first_timestamp: Option<i64>,
     /// In order of position.
     pub(crate) damage: Vec<Damage>,
+    /// The offsets whose transactions may have ended in damaged batches, without an entry in the transaction index. See `log/outcomes.rs`.
+    pub(crate) unknown_outcomes: Option<Range<Offset>>,
     pub(crate) sparse_batches: SparseBatches,
 }
 
@@ -91,6 +95,7 @@ impl Segment {
             has_seen_all: false,
             first_timestamp: None,
             damage: Vec::new(),
+            unknown_outcomes: None,
             sparse_batches: SparseBatches::default(),
         }
     }
@@ -102,6 +107,7 @@ impl Segment {
             max_timestamp: self.max_timestamp,
             has_seen_all: self.has_seen_all,
             first_timestamp: self.first_timestamp,
+            unknown_outcomes: self.unknown_outcomes.clone(),
             sparse_batches: self.sparse_batches.clone(),
             ..Self::existing(location, self.base_offset, self.size, self.created)
         }
@@ -145,6 +151,11 @@ impl Segment {
     pub(crate) fn file(&self) -> Result<Arc<dyn File>, StorageError> {
         let opened = self.location.open(&self.slot, self.base_offset, LOG_SUFFIX);
         opened.map_err(|error| StorageError::io(&self.path(), error))
+    }
+
+    /// Makes [`Self::file`] return `file` for the time being, without opening it by its name.
+    pub(crate) fn keep_open(&self, file: &Arc<dyn File>) {
+        drop(self.location.fs.file_cache().get(&self.slot, || Ok(Arc::clone(file))));
     }
 
     /// Creates the segment's file with `file_bytes` zeros. Returns its length, which is 0 if there is no
@@ -248,20 +259,22 @@ impl Segment {
         Ok(self.first_timestamp)
     }
 
+    /// Scans the headers between two positions, except in the known damage.
     pub(crate) fn scan<'a>(
-        &self,
+        &'a self,
         file: &'a dyn File,
         path: &'a std::path::Path,
         from: u64,
         to: u64,
     ) -> HeaderScan<'a> {
-        HeaderScan::new(file, path, from, to)
+        let mut scan = HeaderScan::new(file, path, from, to);
+        scan.skip(&self.damage);
+        scan
     }
 
-    /// Returns the first batch whose last offset is at least `offset`.
+    /// Returns the first intact batch whose last offset is at least `offset`.
     pub(crate) fn find(&self, offset: Offset) -> Result<Option<BatchAt>, StorageError> {
-        let intact_from = self.damage.iter().rfind(|it| it.to <= offset).map_or(0, |it| it.positions.end);
-        self.find_within(offset, intact_from..self.size)
+        self.find_within(offset, 0..self.size)
     }
 
     /// Like `find`, among the batches in `positions`.
@@ -277,7 +290,11 @@ impl Segment {
         let (file, path) = (self.file()?, self.path());
         let mut scan = self.scan(&*file, &path, indexed.max(positions.start), positions.end);
         let mut next = scan.next().map_err(|error| self.blame_index(error, indexed))?;
-        if indexed > positions.start && next.is_none_or(|(_, header)| header.base_offset > offset) {
+        let is_intact = !self.damage.iter().any(|it| it.positions.contains(&indexed));
+        if indexed > positions.start
+            && is_intact
+            && next.is_none_or(|(_, header)| header.base_offset > offset)
+        {
             let reason = format!("the index leads past offset {offset}");
             return Err(self.blame_index(StorageError::Corrupt { path, position: indexed, reason }, indexed));
         }
@@ -290,16 +307,8 @@ impl Segment {
         Ok(None)
     }
 
-    /// Returns the positions between the known damage, each with the offset at which it ends.
-    pub(crate) fn intact_parts(&self) -> impl Iterator<Item = (Range<u64>, Offset)> {
-        let starts = [0].into_iter().chain(self.damage.iter().map(|it| it.positions.end));
-        let ends =
-            self.damage.iter().map(|it| (it.positions.start, it.from)).chain([(self.size, Offset(i64::MAX))]);
-        starts.zip(ends).map(|(start, (end, offset))| (start..end, offset))
-    }
-
     /// Attributes corruption to the offset index if it lies at the position that the index gave.
-    pub(crate) fn blame_index(&self, error: StorageError, indexed: u64) -> StorageError {
+    fn blame_index(&self, error: StorageError, indexed: u64) -> StorageError {
         match error {
             StorageError::Corrupt { position, reason, .. } if position == indexed && indexed > 0 => {
                 StorageError::Corrupt {
@@ -338,7 +347,7 @@ impl Segment {
         }
     }
 
-    /// Returns the end offset of the last batch that lies entirely before `offset`, or the base offset if
+    /// Returns the end offset of the last intact batch that lies entirely before `offset`, or the base offset if
     /// there is none.
     pub(crate) fn end_before(&self, offset: Offset) -> Result<Offset, StorageError> {
         let from = self.index.position_before(Offset(offset.0 - 1)).map_err(|e| self.failed(e))?;
@@ -347,7 +356,8 @@ impl Segment {
         while let Some((_, header)) = scan.next()?.filter(|(_, header)| header.last_offset() < offset) {
             end = header.next_offset();
         }
-        Ok(end)
+        // The scan may have started within the damage.
+        Ok(self.damage.iter().rfind(|it| it.from < offset).map_or(end, |it| it.from.max(end)))
     }
 
     /// Finds the last batch from position `start` on that ends at or before position `limit`. Returns its end
@@ -410,12 +420,17 @@ impl Segment {
         sealed.map_err(|error| self.failed(error))
     }
 
-    /// Keeps the batches before `offset`.
+    /// Keeps the batches before `offset`, up to the last intact one.
     pub(crate) fn truncate_to(&mut self, offset: Offset) -> Result<(), StorageError> {
-        let Some(first_to_go) = self.find(offset)? else { return Ok(()) };
-        let position = first_to_go.position;
+        let first_to_go = self.find(offset)?.map(|it| (it.position, it.header.base_offset));
+        let kept_len = first_to_go.map_or(self.size, |(position, _)| position);
+        let damaged = self
+            .damage
+            .iter()
+            .find(|it| it.positions.end == kept_len)
+            .map(|it| (it.positions.start, it.from));
+        let Some((position, cut)) = damaged.or(first_to_go) else { return Ok(()) };
         let file = self.file()?;
-        let cut = first_to_go.header.base_offset;
         self.txn_index.truncate_to(cut)?;
         let truncated = (|| {
             self.index.truncate_to_position(position)?;
@@ -424,7 +439,11 @@ impl Segment {
         })();
         truncated.map_err(|error| self.failed(error))?;
         self.size = position;
-        self.damage.retain(|damage| damage.positions.start < position);
+        if self.damage.last().is_some_and(|last| last.positions.start >= position) {
+            self.damage.retain(|damage| damage.positions.start < position);
+            self.unknown_outcomes =
+                self.unknown_outcomes.take().zip(self.damage.last()).map(|(it, last)| it.start..last.to);
+        }
         self.bytes_since_index_entry = 0;
         // The time index entry for the remaining batches may have been superseded by a removed batch's, so
         // rescan them.
@@ -436,13 +455,14 @@ impl Segment {
     /// Scans the batches after the last time index entry for larger timestamps. Does so only once, since it
     /// may read the whole segment.
     pub(crate) fn find_max_timestamp(&mut self) -> Result<(), StorageError> {
-        // An emptied segment has only its time index, by which it can still expire.
-        if self.has_seen_all || self.size == 0 && !self.damage.is_empty() {
+        if self.has_seen_all {
             return Ok(());
         }
         let start = self.batch_with(self.max_timestamp()?)?;
         let (mut max, from) = match start {
             Some(start) => (self.max_timestamp()?, start.position),
+            // Only the time index knows the timestamps of damaged batches.
+            None if !self.damage.is_empty() => (self.max_timestamp()?, 0),
             None => (self.no_timestamp(), 0),
         };
         let (file, path) = (self.file()?, self.path());
@@ -458,9 +478,13 @@ impl Segment {
 
     /// Returns the batch that a time index entry names, unless the entry is wrong.
     pub(crate) fn batch_with(&self, entry: MaxTimestamp) -> Result<Option<BatchAt>, StorageError> {
-        Ok(self
-            .find(entry.offset)?
-            .filter(|found| found.header.max_timestamp == entry.timestamp && entry.timestamp > NO_TIMESTAMP))
+        match self.find(entry.offset)?.filter(|_| entry.timestamp > NO_TIMESTAMP) {
+            // The batch may be the wrong one of the two.
+            Some(found) if found.header.max_timestamp != entry.timestamp => {
+                self.check_crc(found).map(|()| None)
+            }
+            found => Ok(found),
+        }
     }
 
     /// Returns the time that `retention.ms` applies to: the largest timestamp, or the file's modification
@@ -521,6 +545,31 @@ impl Segment {
     /// Returns whether the indexes are plausible for this file.
     pub(crate) fn has_sane_indexes(&self) -> bool {
         self.index.is_sane(self.size) && self.time_index.is_sane()
+    }
+
+    /// Returns whether [`Self::find_max_timestamp`] has nothing to do.
+    pub(crate) fn has_seen_all(&self) -> bool {
+        self.has_seen_all
+    }
+
+    /// Forgets the entries of the offset and time index, whose files may be unreadable.
+    pub(crate) fn forget_indexes(&mut self) {
+        self.index.close();
+        self.time_index.close();
+        self.index = OffsetIndex::new(Arc::clone(&self.location), self.base_offset);
+        self.time_index = TimeIndex::new(Arc::clone(&self.location), self.base_offset);
+    }
+
+    /// Like [`Self::reset_indexes`], but keeps the entries below `log_end` of the other two indexes.
+    pub(crate) fn reset_offset_index(&mut self, log_end: Offset) -> Result<(), StorageError> {
+        self.txn_index.truncate_to(log_end)?;
+        let kept_below = if self.time_index.is_sane() { log_end } else { self.base_offset };
+        self.index
+            .remove()
+            .and_then(|()| self.time_index.truncate_to(kept_below))
+            .map_err(|error| self.failed(error))?;
+        (self.index, self.size) = (OffsetIndex::new(Arc::clone(&self.location), self.base_offset), 0);
+        Ok(())
     }
 
     /// Deletes the index files, so that `add` can rebuild them.

@@ -81,6 +81,15 @@ impl Digest {
             epochs.map(|(epoch, from)| hash(&[epoch.0.into(), from.0])).fold(aborts, u64::wrapping_add);
         Self { start, end, hash }
     }
+
+    /// Returns whether this describes `epochs` and the transaction indexes of `segments`, or `None` after a disk error.
+    pub(crate) fn matches(self, segments: &[Segment], epochs: &LeaderEpochCache) -> Option<bool> {
+        let first = segments.iter().rfind(|it| it.base_offset <= self.start);
+        match hash_aborts(segments, first.map_or(self.start, |it| it.base_offset)..self.end) {
+            Ok(aborts) => Some(Self::new(self.start..self.end, epochs, aborts) == self),
+            Err(error) => matches!(error, StorageError::Corrupt { .. }).then_some(false),
+        }
+    }
 }
 
 /// Returns a hash of the transaction index entries whose markers lie at `offsets`. Those of adjacent ranges add up.

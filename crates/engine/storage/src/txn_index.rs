@@ -201,6 +201,13 @@ impl TxnIndex {
         Ok(file)
     }
 
+    /// Replaces all entries and syncs them, but not the directory.
+    pub(crate) fn replace(&self, entries: &[AbortedTxn]) -> Result<(), StorageError> {
+        self.remove().map_err(|error| self.failed(error))?;
+        let file = entries.iter().try_fold(None, |_, entry| self.push(*entry).map(Some))?;
+        file.map_or(Ok(()), |file| file.sync_data()).map_err(|error| self.failed(error))
+    }
+
     /// Returns the offset of the last marker.
     pub(crate) fn last_offset(&self) -> Result<Option<Offset>, StorageError> {
         Ok(self.blocks()?.0.last().map(|block| block.last_offset))

@@ -5,7 +5,7 @@
 
 use std::io;
 
-use model::batch::{BATCH_HEADER_LEN, CRC_FROM};
+use model::batch::{BATCH_HEADER_LEN, CRC_FROM, MAGIC};
 use model::{BatchHeader, LeaderEpoch, Offset};
 
 use crate::damage::Damage;
@@ -19,6 +19,10 @@ const BLOCK_BYTES: usize = 4096;
 const WINDOW_BYTES_MAX: usize = 1 << 20;
 /// Stands for the bytes of a block that the disk cannot read.
 const UNREADABLE: u8 = 0xa5;
+/// The position of the magic byte in a batch.
+const MAGIC_AT: u64 = 16;
+
+type Read = fn(&dyn File, &mut [u8], u64) -> io::Result<usize>;
 
 /// Returns the damaged ranges. The result is incomplete if `pace` stops the scan.
 pub(crate) fn verify(file: &dyn File, extent: &Extent, pace: Option<&dyn Pace>) -> io::Result<Vec<Damage>> {
@@ -32,10 +36,21 @@ pub(crate) fn verify_each(
     pace: Option<&dyn Pace>,
     visit: &mut dyn FnMut(&BatchHeader),
 ) -> io::Result<Vec<Damage>> {
-    let Extent { segment, positions, offsets, contiguous_from, known_end, .. } = extent.clone();
-    let window_bytes = (positions.end - positions.start).min(WINDOW_BYTES_MAX as u64) as usize;
-    let buffer = vec![0; window_bytes.next_multiple_of(BLOCK_BYTES) + 3 * BLOCK_BYTES];
-    let mut scan = Scan { file, extent, pace, buffer, window: 0..0 };
+    run(Scan::new(file, read_around_errors, extent, pace), visit)
+}
+
+/// Like [`verify_each`], but fails if the disk cannot read a block. Such an error may pass, so it is no reason to cut a log.
+pub(crate) fn verify_readable(
+    file: &dyn File,
+    extent: &Extent,
+    visit: &mut dyn FnMut(&BatchHeader),
+) -> io::Result<Vec<Damage>> {
+    run(Scan::new(file, |file, buffer, at| file.read_at(buffer, at), extent, None), visit)
+}
+
+fn run(mut scan: Scan<'_>, visit: &mut dyn FnMut(&BatchHeader)) -> io::Result<Vec<Damage>> {
+    let (&Extent { segment, ref positions, ref offsets, contiguous_from, known_end, .. }, pace) =
+        (scan.extent, scan.pace);
     let (mut position, mut next, mut epoch, mut found) = (positions.start, offsets.start, None, Vec::new());
     while position < positions.end && next < offsets.end && !pace.is_some_and(Pace::is_stopping) {
         match scan.check(position, next, epoch)? {
@@ -48,12 +63,14 @@ pub(crate) fn verify_each(
                 epoch = Some(header.partition_leader_epoch);
             }
             Err(reason) => {
+                let is_missing = scan.bytes(position, 1)?.is_empty();
                 let (end, to) = scan.resume_after(position, next)?;
                 found.push(Damage {
                     from: next,
                     to,
                     reason,
                     has_no_copy: false,
+                    is_missing,
                     segment,
                     positions: position..end,
                 });
@@ -70,6 +87,7 @@ pub(crate) fn verify_each(
 
 struct Scan<'a> {
     file: &'a dyn File,
+    read: Read,
     extent: &'a Extent,
     pace: Option<&'a dyn Pace>,
     buffer: Vec<u8>,
@@ -77,7 +95,14 @@ struct Scan<'a> {
     window: std::ops::Range<u64>,
 }
 
-impl Scan<'_> {
+impl<'a> Scan<'a> {
+    fn new(file: &'a dyn File, read: Read, extent: &'a Extent, pace: Option<&'a dyn Pace>) -> Self {
+        let window_bytes =
+            (extent.positions.end - extent.positions.start).min(WINDOW_BYTES_MAX as u64) as usize;
+        let buffer = vec![0; window_bytes.next_multiple_of(BLOCK_BYTES) + 3 * BLOCK_BYTES];
+        Self { file, read, extent, pace, buffer, window: 0..0 }
+    }
+
     /// Returns the header of the batch at `position`, or what is wrong with it. The previous batch ended at `next`, in `epoch`.
     fn check(
         &mut self,
@@ -103,24 +128,30 @@ impl Scan<'_> {
             return Ok(Err("wrong checksum".to_owned()));
         }
         let own_epoch = header.partition_leader_epoch;
-        let expected = self
-            .extent
-            .epochs
-            .epoch_for_offset(header.last_offset())
-            .filter(|_| header.base_offset >= self.extent.contiguous_from);
-        if let Some(expected) = expected.filter(|it| *it != own_epoch) {
+        let Extent { epochs, epochs_below, contiguous_from, .. } = self.extent;
+        let expected =
+            epochs.epoch_for_offset(header.last_offset()).filter(|_| header.last_offset() < *epochs_below);
+        // Another program may have written the earlier batches, and not have recorded their epochs. But none is newer than its record.
+        let must_match = header.base_offset >= *contiguous_from || epoch == expected;
+        if let Some(expected) = expected.filter(|it| own_epoch > *it || own_epoch < *it && must_match) {
             return Ok(Err(format!("leader epoch {own_epoch}, expected {expected}")));
         }
-        if header.base_offset == next && epoch.is_none_or(|epoch| epoch == own_epoch) {
+        if header.base_offset == next && (epoch == Some(own_epoch) || expected == Some(own_epoch)) {
             return Ok(Ok(header));
         }
         Ok(match self.header(end, next)? {
             Ok(after) if header.base_offset > next && after.base_offset < header.next_offset() => Err(
                 format!("base offset {}, but the next batch has {}", header.base_offset, after.base_offset),
             ),
-            Ok(after) if epoch == Some(after.partition_leader_epoch) && epoch != Some(own_epoch) => Err(
-                format!("leader epoch {own_epoch} between batches of epoch {}", after.partition_leader_epoch),
-            ),
+            Ok(after)
+                if expected != Some(own_epoch)
+                    && is_out_of_order(epoch, own_epoch, after.partition_leader_epoch) =>
+            {
+                Err(format!(
+                    "leader epoch {own_epoch}, but the next batch has {}",
+                    after.partition_leader_epoch
+                ))
+            }
             _ => Ok(header),
         })
     }
@@ -161,12 +192,19 @@ impl Scan<'_> {
                 return Ok(claimed);
             }
         }
-        for candidate in position + BATCH_HEADER_LEN as u64..end.0 {
-            if let Some(header) = self.intact_at(candidate, later)? {
-                return Ok((candidate, header.base_offset));
-            }
-            if candidate.is_multiple_of(WINDOW_BYTES_MAX as u64) && self.pace.is_some_and(Pace::is_stopping) {
-                break;
+        let mut from = position + BATCH_HEADER_LEN as u64;
+        while from + MAGIC_AT < end.0 && !self.pace.is_some_and(Pace::is_stopping) {
+            let bytes = self.bytes(from, BATCH_HEADER_LEN)?.get(MAGIC_AT as usize..).unwrap_or_default();
+            match bytes.iter().position(|byte| byte.cast_signed() == MAGIC) {
+                None if bytes.is_empty() => break,
+                None => from += bytes.len() as u64,
+                Some(distance) => {
+                    from += distance as u64;
+                    if let Some(header) = self.intact_at(from, later)? {
+                        return Ok((from, header.base_offset));
+                    }
+                    from += 1;
+                }
             }
         }
         Ok(end)
@@ -189,14 +227,18 @@ impl Scan<'_> {
         if position < self.window.start || wanted_end > self.window.end {
             let start = position - position % BLOCK_BYTES as u64;
             let left = self.extent.positions.end.saturating_sub(start).min(len as u64) as usize;
-            let read =
-                read_around_errors(self.file, &mut aligned[..left.next_multiple_of(BLOCK_BYTES)], start)?;
+            let read = (self.read)(self.file, &mut aligned[..left.next_multiple_of(BLOCK_BYTES)], start)?;
             self.pace.inspect(|pace| pace.did_io(read as u64));
             self.window = start..start + read as u64;
         }
         let in_window = |at: u64| at.saturating_sub(self.window.start) as usize;
         Ok(aligned.get(in_window(position)..in_window(self.window.end)).unwrap_or_default())
     }
+}
+
+/// Returns whether the `own` epoch of a batch is out of order, and those of its neighbours are not.
+fn is_out_of_order(before: Option<LeaderEpoch>, own: LeaderEpoch, after: LeaderEpoch) -> bool {
+    before <= Some(after) && (Some(own) < before || own > after)
 }
 
 /// Reads like `File::read_at`. Blocks with a medium error are damage like any other, which a rewrite repairs.

@@ -274,7 +274,10 @@ impl LogCleaner {
         if log.lock().is_err() {
             return;
         }
-        let (is_full, is_corrupt) = (storage.is_full_disk(), matches!(storage, StorageError::Corrupt { .. }));
+        let (is_full, is_corrupt) = (
+            storage.is_full_disk(),
+            storage.damaged_file().is_some() || matches!(storage, StorageError::Damaged { .. }),
+        );
         let (topic, partition) = (&log.partition().topic, log.partition().partition);
         if is_full {
             tracing::error!(%topic, partition, %error, "failed to compact a log: the disk is full; will retry");

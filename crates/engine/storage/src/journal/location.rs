@@ -45,8 +45,11 @@ impl Location {
         let has_receipt = |name: &&str| fs.exists(&Receipt::path_of(log_dir, name));
         let has_files =
             |dir: &Path| FILE_NAMES.into_iter().filter(has_receipt).any(|name| fs.exists(&dir.join(name)));
-        // The file that names the location may be damaged.
-        if is_needed && !has_files(&previous) && has_files(&current) {
+        let has_any = |dir: &Path| FILE_NAMES.iter().any(|name| fs.exists(&dir.join(name)));
+        // The file that names the location may be damaged. A copy may lack it, and the receipts too.
+        if is_needed && !has_files(&previous) && has_files(&current)
+            || is_copy && !has_any(&previous) && has_any(&current)
+        {
             previous.clone_from(&current);
         }
         let location = Self { previous, current };

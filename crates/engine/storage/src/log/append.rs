@@ -54,6 +54,7 @@ impl Log {
         now: Millis,
     ) -> Result<AppendInfo, AppendError> {
         self.check_size(batch)?;
+        self.check_producers_known(&batch.header)?;
         if let Some(duplicate) = self.check_producer(&batch.header)? {
             return Ok(AppendInfo { leader_epoch, ..duplicate });
         }
@@ -355,7 +356,7 @@ impl Log {
     }
 
     /// Returns the file with the topic ID, which may not be synced yet. Writes it if it is missing.
-    fn topic_id_file(&self) -> Result<Option<Arc<dyn File>>, StorageError> {
+    pub(super) fn topic_id_file(&self) -> Result<Option<Arc<dyn File>>, StorageError> {
         let (fs, path) = (&*self.location.fs, self.location.dir.join(PARTITION_METADATA));
         let open = || {
             if load_topic_id(fs, &path).is_ok_and(|found| found.is_some()) {

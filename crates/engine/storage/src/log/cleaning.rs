@@ -231,6 +231,7 @@ impl Log {
         }
         let swap = self.location.staged(SWAP_SUFFIX);
         new.rename_files(&swap)?;
+        stored.had_unknown_outcomes |= new.unknown_outcomes.is_some();
         stored.tombstones.removed(removed_below);
         let replaced = stored.segments.splice(start..start + old.len(), [new.at(&swap)]).collect();
         self.check();

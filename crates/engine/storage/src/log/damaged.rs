@@ -1,5 +1,6 @@
-//! The log operations that finding and repairing damage needs. They run under the log's lock, and only the rebuild of a transaction index is slow.
+//! The log operations that finding and repairing damage needs. They run under the log's lock.
 
+use std::ops::Range;
 use std::path::PathBuf;
 
 use model::{Millis, Offset};
@@ -7,7 +8,7 @@ use model::{Millis, Offset};
 use super::{Log, SegmentShape, StorageError};
 use crate::damage::Damage;
 use crate::extent::Extent;
-use crate::producer_replay::replay;
+use crate::producer_replay::first_undecided_at;
 use crate::segment::Segment;
 use crate::sparse_batches::SparseBatches;
 use crate::txn_index::AbortedTxn;
@@ -20,7 +21,20 @@ pub(crate) struct SegmentView {
     pub(crate) extent: Extent,
 }
 
+/// What the replacement of a segment takes over from it.
+#[derive(Debug, Default)]
+pub(crate) struct Rewrite {
+    pub(crate) damage: Vec<Damage>,
+    pub(crate) aborted: Vec<AbortedTxn>,
+    /// Set if `aborted` may be incomplete.
+    pub(crate) unknown_outcomes: Option<Range<Offset>>,
+}
+
 impl Log {
+    pub(super) fn damaged(&self, damage: &Damage) -> StorageError {
+        StorageError::Damaged { partition: self.partition.clone(), damage: Box::new(damage.clone()) }
+    }
+
     /// Returns the known damage from the log start offset on, in order.
     #[must_use]
     pub fn damage(&self) -> Vec<Damage> {
@@ -81,22 +95,6 @@ impl Log {
         Ok(())
     }
 
-    /// Removes the last batch if it alone has the latest leader epoch. No checksum covers that, so it may be what made the next batch
-    /// look corrupt.
-    pub(crate) fn drop_unconfirmed_epoch(&mut self) -> Result<(), StorageError> {
-        let latest = self.epochs.entries().last().map(|it| it.start_offset);
-        let Some(start) =
-            latest.filter(|start| self.log_start_offset < *start && *start < self.log_end_offset)
-        else {
-            return Ok(());
-        };
-        if self.end_if_truncated_to(Offset(self.log_end_offset.0 - 1))? <= start {
-            self.truncate_to(start)?;
-            self.sync_files()?;
-        }
-        Ok(())
-    }
-
     /// Allows compaction to leave gaps below `end`, and to merge the segments between `start` and `end`.
     ///
     /// # Errors
@@ -123,13 +121,14 @@ impl Log {
         Ok(())
     }
 
-    /// Replaces what is known about a segment's damage.
-    pub(crate) fn set_damage(&mut self, base_offset: Offset, mut damage: Vec<Damage>) {
-        let Some(segment) = self.segment_mut(base_offset) else { return };
+    /// Replaces what is known about a segment's damage. Returns whether it has unknown outcomes, which only a rewrite resolves.
+    pub(crate) fn set_damage(&mut self, base_offset: Offset, mut damage: Vec<Damage>) -> bool {
+        let Some(segment) = self.segment_mut(base_offset) else { return false };
         for new in &mut damage {
             new.has_no_copy = segment.damage.iter().any(|old| old.has_no_copy && old.from == new.from);
         }
         segment.damage = damage;
+        segment.unknown_outcomes.is_some()
     }
 
     /// Records the sparse batches that the verification of a read has found.
@@ -137,35 +136,32 @@ impl Log {
         self.segment_mut(base_offset).into_iter().for_each(|segment| segment.sparse_batches.merge(found));
     }
 
-    /// Seals the segment at `base_offset` if it is the active one. Returns all its damage and its aborted transactions.
+    /// Seals the segment at `base_offset` if it is the active one, and returns what its replacement needs.
     pub(crate) fn prepare_rewrite(
         &mut self,
         base_offset: Offset,
         now: Millis,
-    ) -> Result<(Vec<Damage>, Vec<AbortedTxn>), StorageError> {
-        if self.stored.as_ref().is_some_and(|stored| stored.active().base_offset == base_offset) {
+    ) -> Result<Rewrite, StorageError> {
+        if let Some(stored) = self.stored.as_mut().filter(|stored| stored.active().base_offset == base_offset)
+        {
+            if stored.active().time_index.last().is_err() {
+                stored.active_mut().forget_indexes();
+            }
             self.roll(self.log_end_offset, now)?;
         }
-        let Some(segment) = self.segment_mut(base_offset) else { return Ok(Default::default()) };
-        let damage = segment.damage.clone();
-        match segment.txn_index.load() {
-            // Damaged batches may include markers.
-            Err(StorageError::Corrupt { .. }) if damage.is_empty() => {
-                Ok((damage, self.replay_aborted(base_offset)?))
+        let Some(segment) = self.segment_mut(base_offset) else { return Ok(Rewrite::default()) };
+        let (damage, unknown_outcomes) = (segment.damage.clone(), segment.unknown_outcomes.clone());
+        match (segment.txn_index.load(), &self.stored) {
+            (Err(StorageError::Corrupt { .. }), Some(stored)) => {
+                let end = stored.end_of(stored.segment_of(base_offset), self.log_end_offset);
+                let unknown_outcomes = Some(first_undecided_at(&stored.segments, base_offset, now)?..end);
+                Ok(Rewrite { damage, aborted: Vec::new(), unknown_outcomes })
             }
-            loaded => Ok((damage, loaded?)),
+            (aborted, _) => Ok(Rewrite { damage, aborted: aborted?, unknown_outcomes }),
         }
     }
 
-    /// Derives the transaction index of the sealed segment at `base_offset` from its batches.
-    fn replay_aborted(&self, base_offset: Offset) -> Result<Vec<AbortedTxn>, StorageError> {
-        let Some(stored) = &self.stored else { return Ok(Vec::new()) };
-        let end = stored.end_of(stored.segment_of(base_offset), self.log_end_offset);
-        let mut producers = self.producers_at(base_offset)?;
-        replay(&stored.segments, base_offset, end, &mut producers, self.producers.last_written())
-    }
-
-    fn segment_mut(&mut self, base_offset: Offset) -> Option<&mut Segment> {
+    pub(super) fn segment_mut(&mut self, base_offset: Offset) -> Option<&mut Segment> {
         let stored = self.stored.as_mut()?;
         let index = stored.segment_of(base_offset);
         stored.segments.get_mut(index).filter(|segment| segment.base_offset == base_offset)

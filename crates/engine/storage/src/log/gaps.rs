@@ -5,7 +5,6 @@ use model::Offset;
 use super::Log;
 use crate::gap_limits::GapLimits;
 use crate::pending_gaps::PendingGaps;
-use crate::recovery::Opening;
 
 impl Log {
     /// Declares gaps below `end` legitimate. `ManagedLog::store_recovery_point` must make that durable before the files get one.
@@ -27,10 +26,8 @@ impl Log {
         self.declared_limits.segments_adjoin_from = self.declared_limits.segments_adjoin_from.max(end);
     }
 
-    /// Accepts those holes of a recovered log that its summary cannot know of.
-    pub(super) fn accept_unrecorded_holes(&mut self, Opening { origin, summary, .. }: Opening) {
-        // The segments of a copy may be newer than its summary.
-        let is_recorded = !origin.is_copy() && summary.is_some_and(|it| it.segments_adjoin_from.is_some());
+    /// Accepts those holes of a recovered log that its summary cannot know of: the pending ones if the limit `is_recorded`, and otherwise all.
+    pub(super) fn accept_unrecorded_holes(&mut self, is_recorded: bool) {
         let from = match self.pending_gaps {
             Some(gaps) if is_recorded => gaps.from,
             None if is_recorded => return,
@@ -45,7 +42,7 @@ impl Log {
             (self.gap_limits().contiguous_from, self.stored.as_ref().map_or(&[][..], |it| &it.segments));
         let last_hole = segments.array_windows().rev().find(|[segment, next]| {
             let end = next.base_offset;
-            from < end && end <= to && segment.end_before(end).ok() != Some(end)
+            from < end && end <= to && segment.damage.is_empty() && segment.end_before(end).ok() != Some(end)
         });
         self.declared_limits.segments_adjoin_from = self
             .declared_limits

@@ -7,7 +7,9 @@ use model::{Millis, Offset, ProducerEpoch, ProducerId};
 
 use super::{Log, StorageError};
 use crate::damage::Damage;
-use crate::producer_state::ProducerEntry;
+use crate::location::TXN_INDEX_SUFFIX;
+use crate::producer_state::{ProducerEntry, ProducerState};
+use crate::txn_index::AbortedTxn;
 
 impl Log {
     /// Returns an equivalent batch for each lost marker, by its offset. Their offsets and leader epochs are not filled in. Slow.
@@ -25,20 +27,31 @@ impl Log {
                 .batch(now.0, id, epoch)
                 .to_vec()
         };
-        let aborted = self.aborted_transactions(damage.from, damage.to)?;
+        let Some(aborted) = self.aborted_around(damage)? else {
+            // An abort hides records that may have been committed. A commit could not be taken back.
+            let after = self.producers_at(damage.to)?;
+            let has_ended =
+                |open: &&ProducerEntry| open.current_txn_first_offset.is_some() && !is_open_in(&after, open);
+            let ended = before.entries().filter(has_ended).inspect(|it| {
+                let (producer_id, first_offset) = (it.producer_id.0, it.current_txn_first_offset.map(|it| it.0));
+                tracing::warn!(partition = %self.partition, producer_id, first_offset, "aborting a transaction whose outcome is lost");
+            });
+            let offsets = (damage.from.0..damage.to.0).map(Offset);
+            return Ok(offsets
+                .zip(ended.map(|it| batch(it.producer_id, TransactionMarker::Abort)))
+                .collect());
+        };
         let lost = aborted.iter().filter(|it| it.last_offset < damage.to);
         let mut markers: BTreeMap<_, _> =
             lost.map(|it| (it.last_offset, batch(it.producer_id, TransactionMarker::Abort))).collect();
 
         // A transaction that is neither aborted nor still open was committed.
         let is_committed = |open: &&ProducerEntry| {
-            let is_same =
-                |id, first_offset| (id, first_offset) == (open.producer_id, open.current_txn_first_offset);
             open.current_txn_first_offset.is_some()
                 && !aborted
                     .iter()
                     .any(|it| it.producer_id == open.producer_id && it.first_offset < damage.from)
-                && !self.producers.entries().any(|it| is_same(it.producer_id, it.current_txn_first_offset))
+                && !is_open_in(&self.producers, open)
         };
         for producer_id in self.without_later_commit(
             before.entries().filter(is_committed).map(|it| it.producer_id).collect(),
@@ -49,6 +62,20 @@ impl Log {
             markers.extend(free.map(|offset| (offset, batch(producer_id, TransactionMarker::Commit))));
         }
         Ok(markers)
+    }
+
+    /// Returns the aborted transactions that overlap the damage, or `None` if their index is lost too.
+    fn aborted_around(&self, damage: &Damage) -> Result<Option<Vec<AbortedTxn>>, StorageError> {
+        let aborted = match self.indexed_transactions(damage.from, damage.to) {
+            Err(StorageError::Corrupt { path, .. })
+                if path == self.location.path(damage.segment, TXN_INDEX_SUFFIX) =>
+            {
+                return Ok(None);
+            }
+            aborted => aborted?,
+        };
+        let may_be_lost = damage.is_missing && self.check_outcomes(damage.from, damage.to).is_err();
+        Ok(Some(aborted).filter(|found| !may_be_lost || found.iter().any(|it| it.last_offset < damage.to)))
     }
 
     /// Returns the producers whose first marker from `from` on is missing or an abort. A commit would end the earlier transaction too.
@@ -76,11 +103,18 @@ impl Log {
                 std::ops::ControlFlow::Continue(())
             });
             visited.map_err(|error| StorageError::io(&self.location.dir, error))?;
-            let aborted = self.aborted_transactions(next, read.next_offset)?;
+            let aborted = self.indexed_transactions(next, read.next_offset)?;
             found.extend(aborted.iter().filter(|it| ends.contains(&it.last_offset)).map(|it| it.producer_id));
             next = read.next_offset;
         }
         found.append(&mut pending);
         Ok(found)
     }
+}
+
+/// Returns whether the transaction that is `open` in an earlier state still is in `later`.
+fn is_open_in(later: &ProducerState, open: &ProducerEntry) -> bool {
+    later.entries().any(|it| {
+        (it.producer_id, it.current_txn_first_offset) == (open.producer_id, open.current_txn_first_offset)
+    })
 }

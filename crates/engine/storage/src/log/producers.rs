@@ -102,9 +102,12 @@ impl Log {
         Ok(())
     }
 
-    /// Writes a snapshot, or returns `None` if one already exists at `offset`.
+    /// Writes a snapshot, or returns `None` if one already exists at `offset` or the state is incomplete.
     fn write_snapshot(&mut self, offset: Offset) -> Result<Option<Arc<dyn File>>, StorageError> {
-        let Some(stored) = self.stored.as_mut().filter(|stored| stored.snapshot_offset != offset) else {
+        let is_complete = self.unseen_by_producers().is_none();
+        let Some(stored) =
+            self.stored.as_mut().filter(|stored| is_complete && stored.snapshot_offset != offset)
+        else {
             return Ok(None);
         };
         let written = run_blocking(|| write_snapshot(&self.location, offset, &self.producers));
@@ -142,8 +145,7 @@ impl Log {
         let Some(stored) = self.stored.as_deref().filter(|stored| is_due(stored)) else { return Ok(()) };
         let previous = stored.snapshot_offset;
         let is_of_segment = stored.segments.iter().any(|segment| segment.base_offset == previous);
-        self.write_snapshot(self.log_end_offset)?;
-        if is_of_segment {
+        if self.write_snapshot(self.log_end_offset)?.is_none() || is_of_segment {
             return Ok(());
         }
         remove_snapshots(&self.location, &[previous])

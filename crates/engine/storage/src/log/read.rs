@@ -80,8 +80,7 @@ impl Log {
                 if damage.to <= from {
                     reading.positions.start = damage.positions.end;
                 } else if damage.from <= from {
-                    let (partition, damage) = (self.partition.clone(), Box::new(damage.clone()));
-                    return Err(StorageError::Damaged { partition, damage });
+                    return Err(self.damaged(damage));
                 } else {
                     (reading.positions.end, reading.end) = (damage.positions.start, damage.from);
                     break;
@@ -89,15 +88,21 @@ impl Log {
             }
             let (start, wanted) = (reading.start(from)?, from.max(segment.base_offset));
             let next = start.map_or(reading.end, |(base_offset, _)| base_offset);
-            if next > wanted
-                && (next > self.gap_limits().contiguous_from
-                    || start.is_none() && segment.known_end(next, self.gap_limits())? > wanted)
-            {
-                return Err(segment.missing_batches(wanted));
+            let limits = self.gap_limits();
+            if next > wanted {
+                if next > limits.contiguous_from
+                    || start.is_none() && segment.known_end(next, limits)? > wanted
+                {
+                    return Err(segment.missing_batches(wanted));
+                }
+                segment.check_gap(wanted, end)?;
             }
             // A compacted segment may have no batch at or after `from`.
             let Some((base_offset, start)) = start else { continue };
             let mut read = reading.read(start, ReadBounds { upper_bound, ..bounds })?;
+            if let Some(slice) = read.slice.as_ref().filter(|_| from < limits.contiguous_from) {
+                segment.check_boundary(start + slice.len() as u64, read.next_offset, end)?;
+            }
             let (offsets, readable) = (base_offset..read.next_offset, from..upper_bound);
             read.has_sparse_batches = segment.sparse_batches.affect(&offsets, &readable);
             read.extent = read.slice.as_ref().map(|slice| {
@@ -114,8 +119,9 @@ impl Log {
     /// sorted by first offset, the order in which it encounters them.
     ///
     /// # Errors
-    /// `Corrupt`, `Io`.
+    /// `Damaged`, `Corrupt`, `Io`.
     pub fn aborted_transactions(&self, from: Offset, to: Offset) -> Result<Vec<AbortedTxn>, StorageError> {
+        self.check_outcomes(from, to)?;
         let mut found = self.indexed_transactions(from, to)?;
         // This list is short and usually empty; see `catch_up.rs`.
         let unindexed = self.stored.iter().flat_map(|stored| &stored.unindexed);
@@ -125,7 +131,11 @@ impl Log {
     }
 
     /// Returns the aborted transactions that are in the transaction indexes.
-    fn indexed_transactions(&self, from: Offset, to: Offset) -> Result<Vec<AbortedTxn>, StorageError> {
+    pub(super) fn indexed_transactions(
+        &self,
+        from: Offset,
+        to: Offset,
+    ) -> Result<Vec<AbortedTxn>, StorageError> {
         let Some(stored) = &self.stored else { return Ok(Vec::new()) };
         let mut found = Vec::new();
         for segment in stored.segments.get(stored.segment_of(from)..).unwrap_or_default() {
@@ -169,6 +179,12 @@ impl Reading<'_> {
             let behind = self.start(bounds.upper_bound)?;
             next_offset = behind.map_or(self.end, |(base_offset, _)| base_offset).min(bounds.upper_bound);
             end = behind.map_or(end, |(_, position)| position);
+            // A batch that claims too many records would keep its reader waiting for the bound to pass it.
+            if end == start
+                && let Some(first) = self.segment.find(bounds.from)?
+            {
+                self.segment.check_crc(first)?;
+            }
         }
         let available_bytes =
             if bounds.upper_bound > self.end { usize::MAX } else { clamp::size(end.saturating_sub(start)) };

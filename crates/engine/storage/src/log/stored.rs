@@ -58,6 +58,8 @@ pub(crate) struct Stored {
     pub(crate) bytes_since_snapshot: u64,
     /// Offset of the last producer snapshot.
     pub(crate) snapshot_offset: Offset,
+    /// Some segment has had unknown outcomes. Other logs are spared the search for them.
+    pub(super) had_unknown_outcomes: bool,
     pub(super) tombstones: Tombstones,
     pub(super) hashed_aborts: Mutex<Option<HashedAborts>>,
 }
@@ -83,6 +85,7 @@ pub(super) struct LogPosition {
 impl Stored {
     pub(crate) fn new(segments: Vec<Segment>, file_len: u64) -> Self {
         Self {
+            had_unknown_outcomes: segments.iter().any(|it| it.unknown_outcomes.is_some()),
             segments,
             held: None,
             file_len,

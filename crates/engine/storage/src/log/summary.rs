@@ -27,6 +27,7 @@ impl Log {
         let aborts = match self.hash_aborts(stored, &offsets) {
             // No index matches this, so the next start rebuilds them.
             Err(StorageError::Corrupt { .. }) => u64::MAX,
+            _ if !self.knows_all_outcomes() => u64::MAX,
             hash => hash.ok()?,
         };
         Some(Digest::new(offsets, &self.epochs, aborts))

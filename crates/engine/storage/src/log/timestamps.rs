@@ -21,7 +21,7 @@ impl Log {
     /// at least `timestamp`. Timestamps need not increase with offsets.
     ///
     /// # Errors
-    /// `Corrupt`, `Io`.
+    /// `Damaged` if the record may be a damaged one; `Corrupt`, `Io`.
     pub fn offset_for_timestamp(
         &mut self,
         timestamp: i64,
@@ -34,17 +34,24 @@ impl Log {
                 continue;
             }
             if let Some(found) = self.find_record(segment, timestamp)? {
+                self.check_intact_below(found.offset)?;
                 return Ok(Some(found).filter(|found| found.offset < upper_bound));
             }
         }
-        Ok(None)
+        self.check_intact_below(upper_bound).map(|()| None)
+    }
+
+    /// Returns `Damaged` if a search up to `end` has skipped damaged records, which can have any timestamp.
+    fn check_intact_below(&self, end: Offset) -> Result<(), StorageError> {
+        self.damage().first().filter(|it| it.from < end).map_or(Ok(()), |it| Err(self.damaged(it)))
     }
 
     /// Returns the first record with the largest timestamp in the log. If compaction has emptied its batch, returns the batch's last offset.
     ///
     /// # Errors
-    /// `Corrupt`, `Io`.
+    /// `Damaged` if the record may be a damaged one; `Corrupt`, `Io`.
     pub fn offset_of_max_timestamp(&mut self) -> Result<Option<TimestampOffset>, StorageError> {
+        self.check_intact_below(self.log_end_offset)?;
         self.verify_max_timestamps(i64::MAX)?;
         let Some(stored) = &self.stored else { return Ok(None) };
         let mut best: Option<(&Segment, i64)> = None;
@@ -67,11 +74,20 @@ impl Log {
         }))
     }
 
-    /// Checks the time indexes of the segments that a search for `timestamp` skips. A damaged one would hide their records.
+    /// Checks the time index and the end of each segment that a search for `timestamp` skips, once. A damaged index would hide the
+    /// segment's records, and an early end reveals lost ones.
     fn verify_max_timestamps(&mut self, timestamp: i64) -> Result<(), StorageError> {
+        let limits = self.gap_limits();
         let Some(stored) = &mut self.stored else { return Ok(()) };
-        let first = stored.segment_of(self.log_start_offset);
-        for segment in stored.segments.iter_mut().skip(first).filter(|segment| segment.damage.is_empty()) {
+        for index in stored.segment_of(self.log_start_offset)..stored.segments.len() {
+            let end = stored.end_of(index, self.log_end_offset);
+            let segment = &mut stored.segments[index];
+            if !segment.has_seen_all() && segment.damage.is_empty() {
+                let found = segment.end_before(end)?;
+                if found < segment.known_end(end, limits)? {
+                    return Err(segment.missing_batches(found));
+                }
+            }
             segment.find_max_timestamp()?;
             if segment.max_timestamp()?.timestamp >= timestamp {
                 break;
@@ -91,21 +107,29 @@ impl Log {
         let entry = segment.time_index.entry_before(timestamp).map_err(failed)?;
         let indexed = entry.map(|entry| segment.batch_with(entry)).transpose()?.flatten();
         let from = indexed.map_or(segment.base_offset, |found| found.header.base_offset);
-        let Some(start) = segment.find(from.max(self.log_start_offset))? else { return Ok(None) };
+        let mut next = from.max(self.log_start_offset);
+        let Some(start) = segment.find(next)? else { return Ok(None) };
         let (file, path) = (segment.file()?, segment.path());
         let mut scan = segment.scan(&*file, &path, start.position, segment.size);
         while let Some((position, header)) = scan.next()? {
-            if header.max_timestamp < timestamp {
-                continue;
+            if header.base_offset > next || header.base_offset < next && position > start.position {
+                // A read tells a gap that compaction has left from a damaged offset.
+                self.read(next, self.log_end_offset, 0, true)?;
+                segment.check_boundary(position, next, self.log_end_offset)?;
             }
+            next = header.next_offset();
             let found = inspect(&*file, position, header.size(), |batch| {
                 check_crc(batch).map_err(|error| error.to_string())?;
+                if header.max_timestamp < timestamp {
+                    return Ok(None);
+                }
                 first_record_at(&header, batch, self.log_start_offset, timestamp)
             });
             let corrupt = |reason| StorageError::Corrupt { path: path.clone(), position, reason };
             let found = found.map_err(failed)?.map_err(corrupt)?;
             if let Some((offset, timestamp)) = found {
-                let leader_epoch = header.partition_leader_epoch;
+                // No checksum covers the batch's own epoch.
+                let leader_epoch = self.epoch_for_offset(offset).unwrap_or(header.partition_leader_epoch);
                 return Ok(Some(TimestampOffset { offset, timestamp, leader_epoch }));
             }
         }

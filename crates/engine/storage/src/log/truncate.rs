@@ -79,7 +79,7 @@ impl Log {
     /// `Corrupt` if an index is damaged, so that the truncation would fail halfway; `Io`.
     pub(crate) fn plan_truncation(&self, offset: Offset) -> Result<(Offset, Option<Digest>), StorageError> {
         let end = self.end_if_truncated_to(offset)?;
-        self.aborted_transactions(end, Offset(i64::MAX))?;
+        self.indexed_transactions(end, Offset(i64::MAX))?;
         Ok((end, self.digest(self.log_start_offset..end.min(self.recovery_point))))
     }
 

@@ -18,7 +18,7 @@
 //! | move to another directory | copy synced, its checkpoints written, then two synced renames (`future_log.rs`) |
 //! | deletion | if kept, journaled records and the log start offset are synced in its directory; then the rename. Its checkpoint entries are removed before the name is reused. |
 //! | undelete | stale checkpoint entries removed and the saved ones written, then the rename (`undeleted.rs`) |
-//! | restored backup | every batch verified and synced, then the checkpoints (`short_logs.rs`) |
+//! | restored backup | every batch verified and synced, then the checkpoints (`open_log.rs`) |
 //!
 //! No change edits the journal. Replay recognizes outdated batches itself (`log/journaled.rs`), and the first flush after a
 //! truncation or restart syncs the log's own files. `tests/crash_points.rs` cuts the power at every step of these changes.

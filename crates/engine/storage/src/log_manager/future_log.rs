@@ -32,7 +32,7 @@ use crate::location::LogLocation;
 use crate::log::{Log, OpenHint};
 use crate::moved_dir::{remove_log_dir, rename_dir, rename_or_remove};
 use crate::partition_metadata::{PARTITION_METADATA, load_topic_id};
-use crate::recovery::{Opening, Trust};
+use crate::recovery::{Facts, Stop};
 
 /// The copy of a log that is moving to another directory.
 #[derive(Debug)]
@@ -319,8 +319,8 @@ impl LogManager {
         let mut state = entry.state.lock();
         let State::Open(current) = &*state else { return Err(unknown()) };
         let current = Arc::clone(current);
-        let opening = match self.complete(&future, &current) {
-            Ok(opening) => opening,
+        let facts = match self.complete(&future, &current) {
+            Ok(facts) => facts,
             Err(error) => {
                 self.discard_future(partition);
                 return Err(error);
@@ -332,7 +332,7 @@ impl LogManager {
             let path = future.dir.path().join(dir_name(partition));
             let location = LogLocation::new(future.dir.fs_of_log(partition), path);
             let opened =
-                Log::open_with(location, (partition.clone(), current.topic_id()), config, opening, &[], now);
+                Log::open_with(location, (partition.clone(), current.topic_id()), config, facts, &[], now);
             opened.map_err(|source| {
                 future.check_disk(&source);
                 LogManagerError::Log { partition: partition.clone(), source }
@@ -366,7 +366,7 @@ impl LogManager {
     }
 
     /// Closes the copy and writes the log's offsets to the checkpoints of the copy's directory.
-    fn complete(&self, future: &FutureLog, current: &ManagedLog) -> Result<Opening, LogManagerError> {
+    fn complete(&self, future: &FutureLog, current: &ManagedLog) -> Result<Facts, LogManagerError> {
         let failed = |source| LogManagerError::Log { partition: future.partition.clone(), source };
         let mut state = future.state.lock();
         let FutureState::Open(copy) = &mut *state else { return Err(failed(gone(LogGone))) };
@@ -397,9 +397,9 @@ impl LogManager {
         future.dir.store_offsets_of(&*self.fs, &future.partition, &offsets)?;
         *state = FutureState::Gone;
         let (recovery_point, log_start_offset) = (Some(log_end_offset), Some(log_start_offset));
-        Ok(Opening {
+        Ok(Facts {
             summary,
-            ..Opening::own(OpenHint { recovery_point, log_start_offset, clean_shutdown: true }, Trust::Closed)
+            ..Facts::of(OpenHint { recovery_point, log_start_offset, clean_shutdown: true }, Stop::Clean)
         })
     }
 

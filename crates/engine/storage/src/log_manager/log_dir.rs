@@ -2,6 +2,7 @@
 
 mod case_guard;
 mod checkpoints;
+mod hidden_files;
 mod lock;
 mod meta_copy;
 mod opening;
@@ -30,6 +31,7 @@ use crate::recovery::Origin;
 use case_guard::CaseGuard;
 use checkpoints::Checkpoints;
 pub(super) use checkpoints::{CheckpointedLog, LogOffsets};
+pub use hidden_files::QUORUM_MEMBER;
 use lock::Locked;
 pub use lock::is_of_kafka;
 pub(super) use opening::{Opened, open_all};

@@ -3,12 +3,12 @@
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use model::Millis;
+use model::{Millis, TopicPartition};
 use timebase::Monotonic;
 
-use super::LogManager;
 use super::log_dir::LogDir;
 use super::managed_log::ManagedLog;
+use super::{LogManager, State};
 use crate::error::StorageError;
 use crate::flush::FlushTarget;
 use crate::fs::serving::{self, run_blocking};
@@ -39,6 +39,14 @@ impl LogManager {
             if let Some(gone) = log.maintain() {
                 self.old_files.add(gone);
             }
+        }
+    }
+
+    /// Includes a log in the next maintenance, if it is open.
+    pub(crate) fn activate(&self, partition: &TopicPartition) {
+        let Some(entry) = self.logs.lock().get(partition).cloned() else { return };
+        if let Some(State::Open(log)) = entry.state.try_lock().as_deref() {
+            log.activate();
         }
     }
 

@@ -57,6 +57,8 @@ pub struct ManagedLog {
     inherited_end: Offset,
     /// Those of them that a read has verified.
     verified: Mutex<OffsetRanges>,
+    /// The modification time of the log's directory when it last had all segments.
+    listed_at: AtomicI64,
     /// See [`Self::is_condemned`].
     is_condemned: AtomicBool,
     this: Weak<Self>,
@@ -143,6 +145,7 @@ impl ManagedLog {
             checkpointed_start: AtomicI64::new(log.earliest_offset().0),
             inherited_end: log.log_end_offset(),
             verified: Mutex::default(),
+            listed_at: AtomicI64::new(-1),
             is_condemned: AtomicBool::new(false),
             dir,
             log: Mutex::new(Some(log)),
@@ -249,6 +252,10 @@ impl ManagedLog {
 
     /// Records a read of `bytes` of records that are not recent.
     pub fn note_old_read(&self, offset: Offset, bytes: usize) {
+        // Maintenance notices if the file was removed.
+        if !self.is_active.load(Ordering::Relaxed) {
+            self.activate();
+        }
         let (last, count) = &self.last_old_read;
         if last.swap(offset.0, Ordering::Relaxed) != offset.0 {
             count.store(1, Ordering::Relaxed);
@@ -347,10 +354,10 @@ impl ManagedLog {
         self.high_watermark.fetch_min(end.0, Ordering::AcqRel);
     }
 
-    /// Acts on an error of one of the log's methods: a disk failure takes the directory offline, and a corrupt segment is examined.
+    /// Acts on an error of one of the log's methods: a disk failure takes the directory offline, and a damaged segment is examined.
     pub fn check_disk(&self, error: &StorageError) {
         self.dir.check_disk(error);
-        if let StorageError::Corrupt { path, .. } = error
+        if let Some(path) = error.damaged_file()
             && let Some((base_offset, _)) = path.file_name().and_then(|name| parse_file_name(name.to_str()?))
         {
             self.dir.suspect(&self.partition, base_offset, Suspicion::ReadFailed);
@@ -362,6 +369,7 @@ impl ManagedLog {
         // If compaction is swapping in a segment, wait for the next call.
         let _structure = self.structure.try_lock()?;
         let mut gone = self.rename_old_segments();
+        let has_all_files = self.check_files();
         let mut log = self.lock().ok()?;
         let (was_behind, has_due_gap) = (log.is_behind(), log.checkpoint_for_gaps().is_some());
         let caught_up = log.catch_up();
@@ -389,10 +397,28 @@ impl ManagedLog {
         if has_copied {
             self.rename_tiered_segments(&mut gone);
         }
-        if is_idle {
+        if is_idle && has_all_files {
             self.maybe_rest();
         }
         Some(gone).filter(|gone| gone.segments > 0)
+    }
+
+    /// Returns whether every segment has its file, and has the others examined. Costs one `stat` unless the directory has changed.
+    fn check_files(&self) -> bool {
+        let (fs, dir) = (self.dir.fs(), self.dir.path().join(super::dir_name(&self.partition)));
+        let modified = fs.modified(&dir).ok().map(|time| time.0);
+        if modified == Some(self.listed_at.load(Ordering::Relaxed)) {
+            return true;
+        }
+        // A roll may follow the listing, which leads to a needless examination at worst.
+        let names = match fs.read_dir(&dir) {
+            Err(error) if error.kind() != io::ErrorKind::NotFound => return true,
+            names => names.unwrap_or_default(),
+        };
+        let removed = self.lock().map(|log| log.segments_without_file(&names)).unwrap_or_default();
+        removed.iter().for_each(|base| self.dir.suspect(&self.partition, *base, Suspicion::Invalid));
+        self.listed_at.store(modified.filter(|_| removed.is_empty()).unwrap_or(-1), Ordering::Relaxed);
+        removed.is_empty()
     }
 
     /// Renames the segments below the checkpointed log start offset, in steps between which appends continue.

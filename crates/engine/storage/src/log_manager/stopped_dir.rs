@@ -10,7 +10,7 @@ use std::sync::Arc;
 
 use platform::file_lock::try_lock;
 
-use super::{BOOT_ID, CLEAN_SHUTDOWN, IDENTITY, LOCK_FILE, SCRUB_STATE};
+use super::{BOOT_ID, CLEAN_SHUTDOWN, IDENTITY, LOCK_FILE, QUORUM_MEMBER, SCRUB_STATE};
 use crate::checkpoint::{CLEANER_OFFSET_CHECKPOINT, TextFileError};
 use crate::fs::{File, Fs, Open, remove_if_exists};
 use crate::meta_properties::{META_PROPERTIES, MetaProperties};
@@ -80,7 +80,7 @@ impl StoppedDir {
     /// # Errors
     /// The OS error. Some of the files then remain.
     pub fn remove_own_files(&self, fs: &dyn Fs) -> io::Result<()> {
-        [BOOT_ID, CLEANER_OFFSET_CHECKPOINT, IDENTITY, RESERVE_FILE, SCRUB_STATE]
+        [BOOT_ID, CLEANER_OFFSET_CHECKPOINT, IDENTITY, QUORUM_MEMBER, RESERVE_FILE, SCRUB_STATE]
             .iter()
             .try_for_each(|name| remove_if_exists(fs, &self.path.join(name)))?;
         fs.sync_dir(&self.path)

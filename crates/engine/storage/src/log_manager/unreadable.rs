@@ -1,5 +1,5 @@
-//! Logs that cannot be opened although their disk works, because their files belong to another user or are
-//! corrupt.
+//! Logs that cannot be opened although their disk works, because their files belong to another user or lack
+//! their last records.
 //!
 //! ```text
 //! not opened ─▶ logged once, with the remedy; placed in no directory, so that the controller treats the replica as offline
@@ -17,12 +17,16 @@ use parking_lot::Mutex;
 
 use super::managed_log::ManagedLog;
 use super::recover::Known;
-use super::{LogManager, LogManagerError, LogPlacement, RESTORED, State, dir_name};
+use super::{LogManager, LogManagerError, LogPlacement, State, dir_name};
 use crate::checkpoint::TextFileError;
 use crate::error::StorageError;
 use crate::fault::Fault;
 
-/// Minimum delay between attempts, since opening a corrupt log may read much of it.
+/// The directory that is reported for a short log. Unlike [`Uuid::LOST_DIR`], it tells the controller that the replica will not be complete
+/// when it returns. It is not a reserved id, so that earlier releases take it for a replaced disk, to the same effect.
+pub const INCOMPLETE_DIR: Uuid = Uuid::from_u128(100);
+
+/// Minimum delay between attempts, since opening a short log may read much of it.
 const WAIT_MIN_MS: i64 = 5_000;
 const WAIT_MAX_MS: i64 = 60_000;
 
@@ -161,7 +165,11 @@ impl LogManager {
             self.placed.lock().push(LogPlacement {
                 partition: partition.clone(),
                 topic_id,
-                dir: Uuid::LOST_DIR,
+                dir: if matches!(error, LogManagerError::Short { .. }) {
+                    INCOMPLETE_DIR
+                } else {
+                    Uuid::LOST_DIR
+                },
             });
         }
         let reason = error.to_string();
@@ -185,13 +193,11 @@ impl LogManager {
                 model::shell::quote(&dir.to_string_lossy())
             );
         }
-        format!(
-            "the replica refetches its data once another replica leads, if necessary after `ottla partition \
-             elect --unclean`. Otherwise restore {} from a backup, or create the file {} and restart to keep only \
-             the intact prefix",
-            dir.display(),
-            dir.with_file_name(RESTORED).display()
-        )
+        if !matches!(error, LogManagerError::Short { .. }) {
+            return format!("repair {}, or restore it from a backup", dir.display());
+        }
+        "the replica refetches its data once another replica leads. If none does, start all replicas, and if necessary run \
+         `ottla partition elect --unclean`".to_owned()
     }
 
     /// Reports a damaged log like one that cannot be opened, so that its replica leaves the ISR and may discard it. With `false`, reports

@@ -1,77 +1,101 @@
 //! Checks the list of segments before a log is scanned: the first may be deleted ones, and any may be lost.
 
-use std::sync::Arc;
+use model::Offset;
 
-use model::{Millis, Offset};
-
+use super::Recovery;
 use super::files::Files;
 use super::quarantine::quarantine;
 use crate::error::StorageError;
 use crate::fs::Open;
-use crate::gap_limits::GapLimits;
-use crate::location::{LOG_SUFFIX, LogLocation};
+use crate::location::LogLocation;
 use crate::producer_snapshots::remove_snapshots;
-use crate::recovery::OpenHint;
 use crate::segment::Segment;
-use crate::summary::Summary;
 
-/// Puts an empty file in the place of each durable segment that has vanished before the last one, so that it is repaired like any other
-/// damage. Its indexes reveal it, or else the log start offset. Removes all other indexes without a segment: a power loss may drop only the
-/// `.log` file, and a later segment with that name must not inherit them.
-pub(super) fn restore_lost(
-    location: &Arc<LogLocation>,
-    segments: &mut Vec<Segment>,
-    files: &Files,
-    (hint, summary): (OpenHint, Option<Summary>),
-    is_compacted: bool,
-    now: Millis,
-) -> Result<(), StorageError> {
-    let start = hint.log_start_offset.unwrap_or(Offset(i64::MAX));
-    let is_durable =
-        |next: &Segment| start < next.base_offset && Some(next.base_offset) <= hint.recovery_point;
-    let restore = |segments: &mut Vec<Segment>, index: usize, segment: Segment| {
-        let path = location.path(segment.base_offset, LOG_SUFFIX);
-        location.fs.open(&path, Open::CreateNew).map_err(|error| StorageError::io(&path, error))?;
-        segments.insert(index, segment);
-        Ok::<_, StorageError>(())
-    };
-    for base_offset in &files.orphans {
-        let orphan = Segment::existing(location, *base_offset, 0, now);
-        let index = segments.partition_point(|segment| segment.base_offset < *base_offset);
-        let previous = index.checked_sub(1).and_then(|index| segments.get(index));
-        let is_uncovered = || previous.is_none_or(|it| matches!(it.find(*base_offset), Ok(None)));
-        // Compaction leaves the indexes of merged segments only while a swap file exists, and the first segment keeps its name.
-        let may_be_left_over = if is_compacted { files.had_swap && index > 0 } else { files.was_interrupted };
-        if summary.is_some()
-            && !may_be_left_over
-            && segments.get(index).is_some_and(is_durable)
-            && is_uncovered()
-        {
-            restore(segments, index, orphan)?;
-        } else {
-            orphan.remove()?;
+impl Recovery<'_> {
+    /// Puts an empty file in the place of each durable segment that has vanished before the last one, so that it is repaired like any other
+    /// damage. Its indexes reveal it, or else the log start offset. Removes all other indexes without a segment: a power loss may drop only the
+    /// `.log` file, and a later segment with that name must not inherit them.
+    pub(super) fn restore_lost(
+        &self,
+        segments: &mut Vec<Segment>,
+        files: &Files,
+    ) -> Result<(), StorageError> {
+        let start = self.plan.log_start_offset.unwrap_or(Offset(i64::MAX));
+        let is_durable =
+            |next: &Segment| start < next.base_offset && next.base_offset <= self.plan.synced_below();
+        let restore = |segments: &mut Vec<Segment>, index: usize, segment: Segment| {
+            let path = segment.path();
+            self.location.fs.open(&path, Open::CreateNew).map_err(|error| StorageError::io(&path, error))?;
+            segments.insert(index, segment);
+            Ok::<_, StorageError>(())
+        };
+        for base_offset in &files.orphans {
+            let orphan = Segment::existing(self.location, *base_offset, 0, self.now);
+            let index = segments.partition_point(|segment| segment.base_offset < *base_offset);
+            let previous = index.checked_sub(1).and_then(|index| segments.get(index));
+            let is_uncovered = || previous.is_none_or(|it| matches!(it.find(*base_offset), Ok(None)));
+            // Compaction leaves the indexes of merged segments only while a swap file exists, and the first segment keeps its name.
+            let may_be_left_over = if self.config.cleanup_policy.compact {
+                files.had_swap && index > 0
+            } else {
+                files.was_interrupted
+            };
+            if self.plan.summary.is_some()
+                && !may_be_left_over
+                && segments.get(index).is_some_and(is_durable)
+                && is_uncovered()
+            {
+                restore(segments, index, orphan)?;
+            } else {
+                orphan.remove()?;
+            }
+        }
+        match segments.first().and_then(|first| self.lost_beginning(first.base_offset)) {
+            Some(base_offset) => {
+                restore(segments, 0, Segment::existing(self.location, base_offset, 0, self.now))
+            }
+            None => Ok(()),
         }
     }
-    // A tiered log starts before its first segment.
-    let local_start = summary.and_then(|it| it.digest).map_or(start, |it| it.start.max(start));
-    let limits = summary.map_or(GapLimits::UNLIMITED, Summary::gap_limits).at_least(local_start);
-    if segments
-        .first()
-        .is_some_and(|first| is_durable(first) && !limits.allows_hole_before(first.base_offset))
-    {
-        restore(segments, 0, Segment::existing(location, local_start, 0, now))?;
-    }
-    Ok(())
-}
 
-/// Returns whether nothing of the log was flushed and its first segment is missing although later ones exist.
-/// A power loss can drop directory entries in any order, whereas retention removes segments only after the
-/// checkpoint is updated. Proving this takes both checkpoints.
-pub(super) fn lost_first_segment(segments: &[Segment], hint: OpenHint) -> bool {
-    let (Some(recovery_point), Some(start)) = (hint.recovery_point, hint.log_start_offset) else {
-        return false;
-    };
-    recovery_point <= start && segments.first().is_some_and(|first| first.base_offset > start)
+    /// If durable records before the `first` segment are missing, returns the base offset of a segment that can hold them.
+    fn lost_beginning(&self, first: Offset) -> Option<Offset> {
+        let start = self.plan.log_start_offset?;
+        // A tiered log starts before its first segment, and only its summary tells where that should begin.
+        let is_known =
+            self.config.tiered.is_none() || self.plan.summary.is_some() && first <= self.plan.synced_below();
+        let local_start = self.plan.digest().map_or(start, |it| it.start.max(start));
+        let is_lost = is_known
+            && self.plan.requires(local_start)
+            && !self.plan.limits.at_least(local_start).allows_hole_before(first);
+        // DeleteRecords can put the start within a batch, which the segment must hold whole.
+        let lowest = Offset((first.0 - i64::from(i32::MAX)).max(0)).min(start);
+        is_lost.then_some(if local_start == start { lowest } else { local_start })
+    }
+
+    /// Empties a log whose first files a power loss has dropped, which it can do in any order. Retention cannot be the cause, because it
+    /// removes segments only after the checkpoint is updated.
+    pub(super) fn remove_unacknowledged(
+        &self,
+        segments: &mut Vec<Segment>,
+        files: &Files,
+    ) -> Result<(), StorageError> {
+        let lacks_beginning = match segments.first() {
+            Some(first) => {
+                self.plan.needs_first_segment && Some(first.base_offset) > self.plan.log_start_offset
+            }
+            None => !files.snapshots.is_empty(),
+        };
+        if lacks_beginning {
+            remove_all(
+                self.location,
+                segments,
+                files,
+                "the preceding records were never flushed and are lost",
+            )?;
+        }
+        Ok(())
+    }
 }
 
 /// Removes the segments that lie entirely below the log start offset. They were deleted or about to be, but a
@@ -105,9 +129,12 @@ pub(super) fn remove_all(
         .map_err(|error| StorageError::io(&location.dir, error))
 }
 
-/// Returns whether every segment that was not fully flushed still has its in-memory inode marker.
-pub(super) fn has_inode_marker(segments: &[Segment], hint: OpenHint) -> Result<bool, StorageError> {
-    let recovery_point = hint.recovery_point.unwrap_or(Offset(0));
+/// Returns whether every segment that was not fully flushed still has its [inode marker](crate::fs::File::set_inode_marker).
+pub(super) fn has_inode_markers(
+    segments: &[Segment],
+    recovery_point: Option<Offset>,
+) -> Result<bool, StorageError> {
+    let recovery_point = recovery_point.unwrap_or_default();
     let first = segments.partition_point(|segment| segment.base_offset <= recovery_point).saturating_sub(1);
     for segment in segments.get(first..).unwrap_or_default() {
         if !segment.file()?.has_inode_marker() {

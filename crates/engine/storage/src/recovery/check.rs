@@ -6,7 +6,7 @@ use std::path::Path;
 use model::batch::{BATCH_HEADER_LEN, BatchError, BatchHeader, check_crc};
 use model::{LeaderEpoch, Offset, clamp};
 
-use super::Trust;
+use super::Method;
 use crate::error::StorageError;
 use crate::fs::File;
 use crate::fs::mapped_reads::{try_copy, try_inspect};
@@ -28,7 +28,7 @@ pub(super) struct Check<'a> {
     pub(super) flushed_below: Offset,
     /// Base offset of the next segment, if there is one.
     pub(super) next_base: Option<Offset>,
-    pub(super) trust: Trust,
+    pub(super) method: Method,
     /// The next expected offset. `None` accepts any.
     pub(super) expected: Option<Offset>,
     /// Whether compaction gaps are allowed here. See `ManagedLog::store_recovery_point`.
@@ -70,13 +70,13 @@ impl Check<'_> {
                 self.epoch = self.epoch.max(header.partition_leader_epoch);
                 return Ok(Some(header));
             }
-            Err(Mismatch::Empty) if self.trust == Trust::Closed || self.is_past_flushed() => {
+            Err(Mismatch::Empty) if self.method == Method::Reopen || self.is_past_flushed() => {
                 return Ok(None);
             }
             Err(Mismatch::Empty) => "found zeros instead of a batch".to_owned(),
             Err(Mismatch::NotABatch(reason)) => reason,
         };
-        if self.trust == Trust::Closed || !self.is_past_flushed() {
+        if self.method == Method::Reopen || !self.is_past_flushed() {
             return Err(StorageError::Corrupt { path: self.path.to_owned(), position, reason });
         }
         self.stopped_at = Some(reason);
@@ -85,7 +85,7 @@ impl Check<'_> {
 
     /// Returns whether the next batch is past the flushed part, so that it may be missing.
     fn is_past_flushed(&self) -> bool {
-        self.trust == Trust::Closed || self.expected.is_some_and(|expected| expected >= self.flushed_below)
+        self.method == Method::Reopen || self.expected.is_some_and(|expected| expected >= self.flushed_below)
     }
 
     /// Returns whether the next segment continues at the expected offset. Where gaps are allowed, compaction
@@ -97,7 +97,7 @@ impl Check<'_> {
 
     /// Returns whether this is the last batch of a file that was being written when the process died.
     fn is_last_written(&mut self, header: &BatchHeader, position: u64) -> Result<bool, StorageError> {
-        if self.trust != Trust::Written || header.next_offset() <= self.flushed_below {
+        if self.method != Method::Resume || header.next_offset() <= self.flushed_below {
             return Ok(false);
         }
         // Peek at the following header, which the scan reads next anyway.
@@ -114,7 +114,7 @@ impl Check<'_> {
 
     fn inspect_batch(&mut self, position: u64) -> Result<Result<BatchHeader, Mismatch>, StorageError> {
         let read_ahead =
-            if self.trust == Trust::Flushed && self.is_past_flushed() { CHECK_BYTES } else { HOP_BYTES };
+            if self.method == Method::VerifyTail && self.is_past_flushed() { CHECK_BYTES } else { HOP_BYTES };
         let bytes = self.window.at(self.file, self.path, position, BATCH_HEADER_LEN, read_ahead)?;
         if is_padding(bytes.get(..BATCH_HEADER_LEN).unwrap_or(bytes)) {
             return Ok(Err(Mismatch::Empty));
@@ -144,7 +144,7 @@ impl Check<'_> {
         if position + header.size() as u64 > self.file_len {
             return Some("the batch extends past the end of the file".into());
         }
-        let may_be_new = self.trust == Trust::Written && next >= self.flushed_below;
+        let may_be_new = self.method == Method::Resume && next >= self.flushed_below;
         let may_follow_gap = self.gaps && (header.base_offset <= self.contiguous_from || may_be_new);
         if header.base_offset < next || (header.base_offset > next && !may_follow_gap) {
             return Some(format!("base offset {}, expected {next}", header.base_offset));

@@ -3,7 +3,7 @@
 use std::io;
 use std::sync::Arc;
 
-use model::{LeaderEpoch, Offset};
+use model::{BatchHeader, LeaderEpoch, Offset};
 
 use crate::checkpoint::{TextFileError, load_text};
 use crate::epoch_cache::{LEADER_EPOCH_CHECKPOINT, LeaderEpochCache, replace_checkpoint};
@@ -85,6 +85,24 @@ pub(super) fn with_earlier_epochs(
     }
     known.entries().iter().for_each(|entry| note_epoch(&mut epochs, entry.epoch, entry.start_offset));
     Ok(epochs)
+}
+
+/// Records the epoch of a batch that follows one that ends at `end`. If compaction has removed the records in between, only the `stored`
+/// epochs know where it began.
+pub(super) fn note_batch(
+    epochs: &mut LeaderEpochCache,
+    stored: &LeaderEpochCache,
+    end: Offset,
+    header: &BatchHeader,
+) {
+    let epoch = header.partition_leader_epoch;
+    if epochs.latest() < Some(epoch) {
+        let known = stored.entries().iter().find(|it| it.epoch == epoch).map(|it| it.start_offset);
+        epochs.assign(
+            epoch,
+            known.filter(|start| (end..=header.base_offset).contains(start)).unwrap_or(header.base_offset),
+        );
+    }
 }
 
 pub(super) fn note_epoch(epochs: &mut LeaderEpochCache, epoch: LeaderEpoch, offset: Offset) {

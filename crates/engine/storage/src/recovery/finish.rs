@@ -4,51 +4,54 @@ use model::Offset;
 
 use super::epochs::{update_checkpoint, with_earlier_epochs};
 use super::files::Files;
-use super::{Loaded, LoadedFiles, Recovery, Trust};
+use super::{Loaded, LoadedFiles, Method, Recovery};
 use crate::epoch_cache::LeaderEpochCache;
 use crate::error::StorageError;
 use crate::fs::copy_range;
-use crate::location::LogLocation;
 use crate::pending_gaps::PendingGaps;
 use crate::segment::Segment;
 
-impl Recovery {
+impl Recovery<'_> {
     pub(super) fn finish(
         mut self,
-        location: &LogLocation,
         mut segments: Vec<Segment>,
         files: &Files,
         mut epochs: LeaderEpochCache,
     ) -> Result<Loaded, StorageError> {
         let log_end_offset = self.report.log_end_offset;
         let first = segments.first().map_or(Offset(0), |first| first.base_offset);
-        let log_start_offset = self.hint.log_start_offset.unwrap_or(first).max(first).min(log_end_offset);
-        let (snapshot_offset, producers) = self.load_producers(location, &segments, files)?;
-        if self.trust != Trust::Closed {
+        let log_start_offset = self.plan.log_start_offset.unwrap_or(first).max(first).min(log_end_offset);
+        let (snapshot_offset, producers) = self.load_producers(&segments, files)?;
+        if self.plan.method != Method::Reopen {
             epochs = with_earlier_epochs(epochs, &segments, log_start_offset)?;
         }
         // A tiered log keeps the epochs of its records in remote storage.
-        let epochs_from =
-            if self.is_tiered { self.hint.log_start_offset.unwrap_or(Offset(0)) } else { log_start_offset };
+        let epochs_from = if self.config.tiered.is_some() {
+            self.plan.log_start_offset.unwrap_or(Offset(0))
+        } else {
+            log_start_offset
+        };
         let cut_at_start = epochs.truncate_from_start(epochs_from.min(log_end_offset));
         epochs.truncate_from_end(Offset(log_end_offset.0 + 1));
         // This precedes the inode markers, which make a recovery after a kill trust the checkpoint.
-        if self.trust != Trust::Closed && self.recovery_point < log_end_offset {
-            self.scanned.extend(update_checkpoint(location, &self.stored_epochs, &epochs)?);
+        if self.plan.method != Method::Reopen && self.plan.synced_below() < log_end_offset {
+            self.scanned.extend(update_checkpoint(self.location, &self.stored_epochs, &epochs)?);
         }
         // Only the active segment is appended to; the others' indexes are complete.
         let sealed = segments.len().saturating_sub(1);
         let bases = segments.iter().map(|segment| segment.base_offset);
         let ends: Vec<Offset> = bases.skip(1).chain([log_end_offset]).collect();
-        match self.trust {
-            Trust::Flushed if !self.origin.is_copy() => self.rewrite_unflushed(&segments, &ends)?,
+        match self.plan.method {
+            Method::VerifyTail | Method::Rebuild if !self.plan.has_mixed_ages => {
+                self.rewrite_unflushed(&segments, &ends)?;
+            }
             // The walk skipped everything before the last index entry.
-            Trust::Written => self.gaps = PendingGaps::find(&segments, self.recovery_point)?,
-            Trust::Flushed | Trust::Closed => {}
+            Method::Resume => self.gaps = PendingGaps::find(&segments, self.plan.synced_below())?,
+            _ => {}
         }
         for (index, segment) in (0..).zip(&mut segments) {
-            let is_unflushed = ends.get(index).is_some_and(|end| *end >= self.recovery_point);
-            let is_walked = self.walked.contains(&segment.base_offset);
+            let is_unflushed = ends.get(index).is_some_and(|end| *end >= self.plan.synced_below());
+            let is_walked = self.walked.binary_search(&segment.base_offset).is_ok();
             if index < sealed && (is_walked || is_unflushed) {
                 self.scanned.extend(segment.seal()?);
             }
@@ -60,15 +63,17 @@ impl Recovery {
                 self.scanned.extend(segment.txn_index_file()?);
             }
         }
-        // At other trust levels no write was lost, and the scan from the last index entry has seen all
+        // With the other methods no write was lost, and the scan from the last index entry has seen all
         // timestamps that the time index lacks.
-        if let Some(active) = segments.last_mut().filter(|_| self.trust == Trust::Flushed) {
+        if let Some(active) =
+            segments.last_mut().filter(|_| matches!(self.plan.method, Method::VerifyTail | Method::Rebuild))
+        {
             self.scanned.extend(active.complete_time_index()?);
         }
-        let is_clean = self.trust == Trust::Closed;
+        let is_clean = self.plan.method == Method::Reopen;
         // A tiered log starts before its first segment. If its recovery point were there too, the next recovery would take
         // that segment for one whose predecessors are lost.
-        let known = self.hint.recovery_point.map_or(first, |_| self.recovery_point);
+        let known = self.plan.recovery_point.unwrap_or(first);
         let recovery_point = if is_clean { log_end_offset } else { known.min(log_end_offset) };
         let files = Some(LoadedFiles {
             segments,
@@ -82,6 +87,7 @@ impl Recovery {
             log_end_offset,
             recovery_point,
             gaps,
+            segments_adjoin_from: self.plan.knows_holes.then_some(self.plan.limits.segments_adjoin_from),
             epochs,
             producers,
             files,
@@ -92,7 +98,7 @@ impl Recovery {
     /// Rewrites the data after the recovery point, so that the next sync includes it. It may exist only in
     /// the page cache: pages that a sync failed to write stay readable, but no later sync writes them.
     fn rewrite_unflushed(&self, segments: &[Segment], ends: &[Offset]) -> Result<(), StorageError> {
-        let from = self.recovery_point;
+        let from = self.plan.synced_below();
         for (segment, _) in segments.iter().zip(ends).filter(|(_, end)| **end > from) {
             let at = segment.find(from)?.map_or(segment.size, |found| found.position);
             let (file, path) = (segment.file()?, segment.path());

@@ -5,10 +5,10 @@ use std::sync::Arc;
 use model::{Millis, Offset};
 
 use super::files::Files;
-use super::{Recovery, Trust};
+use super::{Method, Recovery};
 use crate::error::StorageError;
 use crate::fs::{File, Open};
-use crate::location::{LogLocation, SNAPSHOT_SUFFIX};
+use crate::location::SNAPSHOT_SUFFIX;
 use crate::producer_replay::{remember_batches, replay};
 use crate::producer_snapshots::{load_snapshot, load_snapshot_up_to, remove_snapshots, write_snapshot};
 use crate::producer_state::ProducerState;
@@ -18,47 +18,50 @@ use crate::txn_index::AbortedTxn;
 /// A producer that has been idle for this long is assumed not to retry its batches.
 const RESENT_WITHIN_MS: i64 = 60 * 60 * 1000;
 
-impl Recovery {
+impl Recovery<'_> {
     /// Loads the last trusted snapshot and replays the batches after it. Also fills the transaction indexes
     /// and rewrites the snapshot of each segment on the way: once compaction has removed markers, a replay
     /// from an older snapshot would find their transactions open.
     pub(super) fn load_producers(
         &mut self,
-        location: &LogLocation,
         segments: &[Segment],
         files: &Files,
     ) -> Result<(Offset, ProducerState), StorageError> {
-        let failed = |error| StorageError::io(&location.dir, error);
+        let failed = |error| StorageError::io(&self.location.dir, error);
         let end = self.report.log_end_offset;
-        let trusted = self.trusted_below.min(end);
+        let trusted = self.snapshots_trusted_up_to(segments).min(end);
         let (usable, stale): (Vec<Offset>, Vec<Offset>) =
             files.snapshots.iter().partition(|offset| **offset <= trusted);
-        remove_snapshots(location, &stale).map_err(failed)?;
-        let (mut from, mut producers) = load_snapshot(location, &usable).map_err(failed)?;
+        remove_snapshots(self.location, &stale).map_err(failed)?;
+        let (mut from, mut producers) = load_snapshot(self.location, &usable).map_err(failed)?;
         self.rebuild_indexes_before(from, segments, &usable)?;
-        producers.remove_expired(self.now, self.producer_id_expiration_ms);
+        producers.remove_expired(self.now, self.config.producer_id_expiration_ms);
         let since = Millis(self.now.0.saturating_sub(RESENT_WITHIN_MS));
         remember_batches(segments, from, &mut producers, since)?;
         let mut snapshot_offset = from;
-        for base_offset in segments.iter().skip(1).map(|segment| segment.base_offset) {
+        let first_unseen =
+            segments.iter().flat_map(|it| &it.damage).find(|it| it.to > from).map(|it| it.from);
+        for [previous, segment] in segments.array_windows() {
+            let base_offset = segment.base_offset;
             if base_offset <= from {
                 // The process may have died before it synced the snapshot of a roll.
-                if self.trust == Trust::Written
-                    && base_offset >= self.recovery_point
+                if self.plan.method == Method::Resume
+                    && base_offset >= self.plan.synced_below()
                     && usable.binary_search(&base_offset).is_ok()
                 {
-                    let path = location.path(base_offset, SNAPSHOT_SUFFIX);
-                    self.scanned.push(location.fs.open(&path, Open::Read).map_err(failed)?);
+                    let path = self.location.path(base_offset, SNAPSHOT_SUFFIX);
+                    self.scanned.push(self.location.fs.open(&path, Open::Read).map_err(failed)?);
                 }
                 continue;
             }
-            self.index_aborted(
-                location,
-                segments,
-                &replay(segments, from, base_offset, &mut producers, self.now)?,
-            )?;
+            self.check_adjoins(previous, base_offset)?;
+            self.index_aborted(segments, &replay(segments, from, base_offset, &mut producers, self.now)?)?;
             from = base_offset;
-            match write_snapshot(location, base_offset, &producers) {
+            // The state lacks the damaged batches, and a snapshot would hide that from the repair.
+            if first_unseen.is_some_and(|offset| offset < base_offset) {
+                continue;
+            }
+            match write_snapshot(self.location, base_offset, &producers) {
                 Ok(file) => {
                     snapshot_offset = base_offset;
                     self.scanned.push(file);
@@ -70,22 +73,41 @@ impl Recovery {
                 Err(error) => return Err(error),
             }
         }
-        self.index_aborted(location, segments, &replay(segments, from, end, &mut producers, self.now)?)?;
-        if self.trust == Trust::Written && self.recovery_point < end {
-            self.verify_recent_aborts(location, segments, &producers)?;
+        self.index_aborted(segments, &replay(segments, from, end, &mut producers, self.now)?)?;
+        if self.plan.method == Method::Resume && self.plan.synced_below() < end {
+            self.verify_recent_aborts(segments, &producers)?;
         }
         Ok((snapshot_offset, producers))
+    }
+
+    /// Returns `Corrupt` if a replay from `segment` to the one at `next` would miss batches that are not marked as damaged.
+    fn check_adjoins(&self, segment: &Segment, next: Offset) -> Result<(), StorageError> {
+        if self.plan.method == Method::Rebuild || self.plan.limits.allows_hole_before(next) {
+            return Ok(());
+        }
+        let end = segment.end_before(next)?;
+        if end < next && self.plan.requires(end) { Err(segment.missing_batches(end)) } else { Ok(()) }
+    }
+
+    /// A copy uses only the snapshots that its batches cannot replace: the one before them, and any that knows of damaged ones.
+    fn snapshots_trusted_up_to(&self, segments: &[Segment]) -> Offset {
+        match segments.first() {
+            Some(first) if self.plan.has_mixed_ages && segments.iter().all(|it| it.damage.is_empty()) => {
+                first.base_offset
+            }
+            _ if self.plan.has_mixed_ages => Offset(i64::MAX),
+            _ => self.plan.trusted_below,
+        }
     }
 
     /// Compares the index entries after the recovery point with the batches, and rewrites them if they differ. No digest covers them, and
     /// the process may have died between writing a marker and its entry. `producers` is the state at the end of the log.
     fn verify_recent_aborts(
         &mut self,
-        location: &LogLocation,
         segments: &[Segment],
         producers: &ProducerState,
     ) -> Result<(), StorageError> {
-        let start = self.recovery_point;
+        let start = self.plan.synced_below();
         let recent = &segments[segments.partition_point(|it| it.base_offset <= start).saturating_sub(1)..];
         let mut indexed = Vec::new();
         for segment in recent {
@@ -95,12 +117,12 @@ impl Recovery {
         if indexed.is_empty() && producers.entries().all(|it| it.coordinator_epoch < 0) {
             return Ok(());
         }
-        let (from, mut producers) = load_snapshot_up_to(location, start)?;
+        let (from, mut producers) = load_snapshot_up_to(self.location, start)?;
         let mut aborted = replay(segments, from, self.report.log_end_offset, &mut producers, self.now)?;
         aborted.retain(|it| it.last_offset >= start);
         if aborted != indexed {
             recent.iter().try_for_each(|segment| segment.txn_index.truncate_to(start))?;
-            self.index_aborted(location, segments, &aborted)?;
+            self.index_aborted(segments, &aborted)?;
         }
         Ok(())
     }
@@ -113,16 +135,11 @@ impl Recovery {
         segments: &[Segment],
         snapshots: &[Offset],
     ) -> Result<(), StorageError> {
-        let location = Arc::clone(&self.location);
         for (index, to) in snapshots.iter().enumerate().filter(|(_, to)| **to <= end) {
             if *to > self.rewritten_from {
-                let (from, mut producers) = load_snapshot(&location, &snapshots[..index])
-                    .map_err(|error| StorageError::io(&location.dir, error))?;
-                self.index_aborted(
-                    &location,
-                    segments,
-                    &replay(segments, from, *to, &mut producers, self.now)?,
-                )?;
+                let (from, mut producers) = load_snapshot(self.location, &snapshots[..index])
+                    .map_err(|error| StorageError::io(&self.location.dir, error))?;
+                self.index_aborted(segments, &replay(segments, from, *to, &mut producers, self.now)?)?;
             }
         }
         Ok(())
@@ -130,15 +147,10 @@ impl Recovery {
 
     /// Adds the missing entries of `aborted` to the transaction indexes. Call this before writing a later
     /// snapshot, since recovery scans for aborted transactions only after the snapshot.
-    fn index_aborted(
-        &mut self,
-        location: &LogLocation,
-        segments: &[Segment],
-        aborted: &[AbortedTxn],
-    ) -> Result<(), StorageError> {
-        let failed = |error| StorageError::io(&location.dir, error);
+    fn index_aborted(&mut self, segments: &[Segment], aborted: &[AbortedTxn]) -> Result<(), StorageError> {
+        let failed = |error| StorageError::io(&self.location.dir, error);
         // The process may have died between writing a marker and its index entry.
-        let from_here = if self.trust == Trust::Written { Offset(0) } else { self.rewritten_from };
+        let from_here = if self.plan.method == Method::Resume { Offset(0) } else { self.rewritten_from };
         let mut pushed: Vec<Arc<dyn File>> = Vec::new();
         for entry in aborted.iter().filter(|entry| entry.last_offset >= from_here) {
             let holder = segments.iter().rev().find(|segment| segment.base_offset <= entry.last_offset);
@@ -152,11 +164,11 @@ impl Recovery {
                 }
             }
         }
-        if self.rewritten_from < self.recovery_point && !pushed.is_empty() {
+        if self.rewritten_from < self.plan.synced_below() && !pushed.is_empty() {
             // Sync now, before the offset and time indexes are written. Once those exist, the next recovery
             // trusts the transaction index below the recovery point.
             pushed.iter().try_for_each(|file| file.sync_data()).map_err(failed)?;
-            location.fs.sync_dir(&location.dir).map_err(failed)?;
+            self.location.fs.sync_dir(&self.location.dir).map_err(failed)?;
         }
         self.scanned.append(&mut pushed);
         Ok(())

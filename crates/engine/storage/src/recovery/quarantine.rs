@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! <base offset>.log.stray      a segment that does not fit into the log
-//! <offset>.log.stray           batches after a corrupt one, where the log ended at that offset
+//! <offset>.log.stray           the rest of a segment, where the log ended at that offset
 //! <offset>.log.stray.1 …       when there is one of that name already
 //! ```
 //!
@@ -13,6 +13,7 @@ use std::path::{Path, PathBuf};
 use model::batch::{BATCH_HEADER_LEN, BatchHeader, check_crc};
 use model::{Offset, clamp};
 
+use super::{Method, Recovery};
 use crate::checkpoint::with_suffix;
 use crate::error::StorageError;
 use crate::fs::{File, Open, copy_range, read_exact_at};
@@ -24,6 +25,54 @@ const STRAY_SUFFIX: &str = ".stray";
 const CHUNK_BYTES: usize = 1 << 20;
 /// Position and value of the magic byte in a batch.
 const MAGIC: (usize, u8) = (16, 2);
+
+impl Recovery<'_> {
+    /// Removes the segments from `index` on, because the log ends at `end`.
+    pub(super) fn remove_from(
+        &mut self,
+        segments: &mut Vec<Segment>,
+        index: usize,
+        end: Offset,
+    ) -> Result<(), StorageError> {
+        let reason = format!("the log ends at {end}: later data was never flushed or is corrupt");
+        // Remove the last segment first, so that a crash midway leaves no gap.
+        for segment in segments.split_off(index).iter().rev() {
+            self.report.bytes_cut += segment.size;
+            self.report.segments_removed += 1;
+            quarantine(self.location, segment, &reason)?;
+        }
+        Ok(())
+    }
+
+    /// Truncates a segment's file to its batches, which end at `end`. `defect` describes what follows them, unless that is zeros.
+    /// Those bytes are kept if they were durable or include an intact batch.
+    pub(super) fn cut_tail(
+        &mut self,
+        segment: &Segment,
+        end: Offset,
+        file_len: u64,
+        defect: Option<String>,
+    ) -> Result<(), StorageError> {
+        let (file, path, tail) = (segment.file()?, segment.path(), (segment.size, file_len));
+        let (position, bytes) = (segment.size, file_len - segment.size);
+        // Skip reading a tail that is known to be preallocated space.
+        if !self.location.is_future && (defect.is_some() || self.plan.recovery_point.is_none()) {
+            let was_synced = self.plan.requires(end) && end < self.plan.synced_below();
+            if was_synced || has_batch(&*file, &path, tail, end)? {
+                let reason = defect.as_deref().unwrap_or("found zeros instead of a batch");
+                quarantine_tail(self.location, (&*file, &path), tail, end, reason)?;
+            } else if let Some(reason) = defect {
+                tracing::warn!(path = %path.display(), position, bytes, reason, "truncating a torn write at the end of a log");
+            }
+        }
+        let mut cut = file.set_len(position);
+        if matches!(self.plan.method, Method::VerifyTail | Method::Rebuild) {
+            cut = cut.and_then(|()| file.sync_data());
+        }
+        self.report.bytes_cut += bytes;
+        cut.map_err(|error| StorageError::io(&path, error))
+    }
+}
 
 /// Removes a segment from the log and keeps its records under another name. Indexes, files without an intact
 /// batch, and segments of a future log are not kept.
@@ -48,7 +97,7 @@ pub(super) fn quarantine(
 }
 
 /// Durably copies the part of a file that is about to be truncated.
-pub(super) fn quarantine_tail(
+fn quarantine_tail(
     location: &LogLocation,
     (file, path): (&dyn File, &Path),
     (from, to): (u64, u64),
@@ -84,7 +133,7 @@ fn free_name(location: &LogLocation, offset: Offset) -> PathBuf {
 
 /// Returns whether a range of a file holds an intact batch at or after `from_offset`, starting at any byte
 /// position.
-pub(super) fn has_batch(
+fn has_batch(
     file: &dyn File,
     path: &Path,
     range: (u64, u64),

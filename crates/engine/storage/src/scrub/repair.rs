@@ -71,7 +71,7 @@ pub fn check_copy(log: &ManagedLog, damage: &Damage, copies: &mut Copies<'_>) ->
 /// Rewrites the segment at `base_offset` and its indexes. Slow.
 ///
 /// # Errors
-/// The segment is unchanged.
+/// No intact record is lost, and the repair can be repeated.
 pub fn repair(
     log: &ManagedLog,
     base_offset: Offset,
@@ -80,27 +80,33 @@ pub fn repair(
 ) -> Result<(), RepairError> {
     let _rewriting = log.rewriting.try_lock().ok_or(RepairError::Interrupted)?;
     let mut locked = log.lock()?;
-    let (damage, aborted) = locked.prepare_rewrite(base_offset, pace.now())?;
+    let rewrite = locked.prepare_rewrite(base_offset, pace.now())?;
     let sealed = locked.sealed_file(base_offset)?.map_err(CleanError::from)?;
     let shape: SegmentShape = locked.segment_at(base_offset).ok_or(RepairError::Interrupted)?.shape;
     let (location, interval) =
         (locked.location().staged(CLEANED_SUFFIX), locked.config().index_interval_bytes);
     drop(locked);
     let mut output = Output::create(&location, base_offset, interval, pace.now(), pace)?;
-    if let Err(error) = write(log, (&sealed, &damage), choose, &mut output, pace) {
+    if let Err(error) = write(log, (&sealed, &rewrite.damage), choose, &mut output, pace) {
         output.discard();
-        if matches!(error, RepairError::Storage(StorageError::Corrupt { .. })) {
+        if matches!(&error, RepairError::Storage(error) if error.damaged_file().is_some()) {
             log.dir().suspect(log.partition(), base_offset, Suspicion::Invalid);
         }
         return Err(error);
     }
-    let new = output.finish(&aborted)?;
+    let mut new = output.finish(&rewrite.aborted)?;
+    new.unknown_outcomes = rewrite.unknown_outcomes;
     // Damaged records before the log start offset were left out, so that offset must not go back.
     log.store_offsets().inspect_err(|_| discard(&new))?;
-    let replaced = swap(log, &[shape], &new, Offset(0), pace)?;
+    let replaced = swap(log, &[shape], &new, Offset(0), pace);
     // The next startup removes what is left.
-    replaced.iter().for_each(|path| drop(remove_if_exists(&*location.fs, path)));
-    Ok(())
+    replaced.iter().flatten().for_each(|path| drop(remove_if_exists(&*location.fs, path)));
+    let derived = replaced.and_then(|_| Ok(log.lock()?.derive_outcomes(base_offset)?));
+    if derived.is_err() && new.unknown_outcomes.is_some() {
+        // The damage may be gone, and nothing else would come back to the segment.
+        log.dir().suspect(log.partition(), base_offset, Suspicion::Invalid);
+    }
+    Ok(derived?)
 }
 
 fn write(

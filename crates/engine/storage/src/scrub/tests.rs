@@ -250,11 +250,24 @@ fn damage_to_deleted_records_loses_no_later_ones_in_a_power_cut() {
         }
         replica.flip(0, 8, 0x10);
         let (id, config) = known(replica.log.partition()).unwrap();
-        match manager(&replica.fs.only_synced()).get_or_create(replica.log.partition(), id, config, NOW) {
-            Ok(log) => assert_eq!((is_journaled, log.lock().unwrap().log_end_offset()), (true, Offset(4))),
-            Err(error) => {
-                assert!(!is_journaled && error.to_string().contains("corrupt at position 0"), "{error}");
-            }
-        }
+        let logs = manager(&replica.fs.only_synced());
+        let log = logs.get_or_create(replica.log.partition(), id, config, NOW).unwrap();
+        let read = log.lock().unwrap().read(Offset(2), Offset(4), 1, true).unwrap();
+        assert_eq!((read.slice.unwrap().len(), read.next_offset), (batch_len(), Offset(4)));
     }
+}
+
+#[test]
+fn a_lost_first_segment_is_repaired_although_the_log_starts_within_a_batch() {
+    let replica = Replica::new();
+    replica.log.lock().unwrap().delete_records_before(Offset(3)).unwrap();
+    replica.log.store_offsets().unwrap();
+    let (intact, fs) = (replica.read(3).unwrap(), replica.fs.only_synced());
+    for suffix in ["log", "index", "timeindex"] {
+        fs.remove_file(&PathBuf::from(format!("/a/t-0/{:020}.{suffix}", 0))).unwrap();
+    }
+    let replica = Replica::open(fs);
+    let segment = replica.log.lock().unwrap().damage()[0].segment;
+    repair(&replica.log, segment, &mut intact_copy, &Fixed).unwrap();
+    assert_eq!(replica.read(3).unwrap(), intact);
 }

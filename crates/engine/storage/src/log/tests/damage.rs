@@ -1,4 +1,4 @@
-//! Corruption below the recovery point is reported. After it, the log is truncated at the corruption.
+//! Corruption below the recovery point is marked. After it, the log is truncated at the corruption.
 
 use std::io::IoSlice;
 use std::path::{Path, PathBuf};
@@ -82,39 +82,51 @@ fn failed_quarantine_of_a_corrupt_tail_cleans_up_and_is_retried() {
     assert_eq!(kept(&fs), ["00000000000000000006.log.stray"]);
 }
 
-#[test]
-fn corrupt_flushed_batch_is_reported_and_left_untouched() {
-    let (fs, config, _) = written();
-    for (recovery_point, batch) in [(9, 7), (8, 7), (9, 8)] {
-        let image = fs.crash(1);
-        overwrite(&image, "00000000000000000006.log", (batch - 6) * BATCH_BYTES, &[0; 61]);
-        let before = image.counts().writes;
-        match open(&image, &config, hint(Offset(recovery_point), Offset(0), false)) {
-            Err(StorageError::Corrupt { path, position, .. }) => {
-                assert_eq!(path, Path::new(DIR).join("00000000000000000006.log"));
-                assert_eq!(position, (batch - 6) * BATCH_BYTES);
-            }
-            other => panic!("{other:?}"),
-        }
-        assert!(image.counts().writes <= before + 1, "at most an index was cut");
-    }
-    overwrite(&fs, "00000000000000000006.log", 2 * BATCH_BYTES, &[7; 100]);
-    assert!(matches!(
-        open(&fs, &config, hint(Offset(9), Offset(0), true)),
-        Err(StorageError::Corrupt { .. })
-    ));
+fn damaged_offsets(log: &Log) -> Vec<(i64, i64)> {
+    log.damage().iter().map(|it| (it.from.0, it.to.0)).collect()
 }
 
 #[test]
-fn a_base_offset_at_the_end_of_the_range_is_reported_as_corruption() {
+fn a_corrupt_flushed_batch_is_marked_and_the_later_ones_are_served() {
+    let (fs, config, bytes) = written();
+    for (recovery_point, is_clean) in [(9, false), (8, false), (9, true)] {
+        let image = fs.crash(1);
+        overwrite(&image, "00000000000000000006.log", BATCH_BYTES, &[0; 61]);
+        image.remove_file(&Path::new(DIR).join("00000000000000000006.index")).unwrap();
+        let (mut log, report) =
+            open(&image, &config, hint(Offset(recovery_point), Offset(0), is_clean)).unwrap();
+        assert_eq!((damaged_offsets(&log), report.bytes_cut), (vec![(7, 8)], 0));
+        assert!(matches!(log.read(Offset(7), Offset(9), 1, true), Err(StorageError::Damaged { .. })));
+        assert_eq!(contents(&log, Offset(8), 1 << 20), bytes[8 * BATCH_BYTES as usize..]);
+        // A log cannot end in damage, so a truncation to its end removes it too.
+        assert_eq!((log.truncate_to(Offset(8)).unwrap(), damaged_offsets(&log)), (Offset(7), vec![]));
+        assert_eq!(contents(&log, Offset(0), 1 << 20), bytes[..7 * BATCH_BYTES as usize]);
+    }
+}
+
+#[test]
+fn an_unrecognizable_last_batch_is_reported_as_missing_and_quarantined() {
+    let (fs, config, _) = written();
+    for (garbage, is_clean) in [(&[0xff; 61][..], false), (&[7; 100], true)] {
+        let image = fs.crash(1);
+        overwrite(&image, "00000000000000000006.log", 2 * BATCH_BYTES, garbage);
+        let (_, report) = open(&image, &config, hint(Offset(9), Offset(0), is_clean)).unwrap();
+        assert_eq!(report.missing.map(|it| (it.from, it.to)), Some((Offset(8), Offset(9))));
+        assert_eq!(
+            image.file_len(&Path::new(DIR).join("00000000000000000008.log.stray")).unwrap(),
+            BATCH_BYTES
+        );
+    }
+}
+
+#[test]
+fn a_base_offset_at_the_end_of_the_range_is_damage() {
     let (fs, config, _) = written();
     for base_offset in [i64::MAX - 1, i64::MAX] {
         let image = fs.crash(1);
         overwrite(&image, "00000000000000000006.log", 2 * BATCH_BYTES, &base_offset.to_be_bytes());
-        match open(&image, &config, hint(Offset(9), Offset(0), true)) {
-            Err(StorageError::Corrupt { position, .. }) => assert_eq!(position, 2 * BATCH_BYTES),
-            other => panic!("{other:?}"),
-        }
+        let (log, _) = open(&image, &config, hint(Offset(9), Offset(0), true)).unwrap();
+        assert_eq!((damaged_offsets(&log), log.log_end_offset()), (vec![(8, 9)], Offset(9)));
     }
 }
 

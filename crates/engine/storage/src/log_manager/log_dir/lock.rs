@@ -75,12 +75,17 @@ pub(super) fn lock(fs: &dyn Fs, path: &Path, held: Option<Arc<dyn File>>) -> Res
 /// instead.
 #[must_use]
 pub fn is_of_kafka(fs: &dyn Fs, dir: &Path) -> bool {
-    let dir = dir.join(format!("{METADATA_TOPIC}-0"));
-    let mut first = [0];
-    match fs.open(&dir.join("quorum-state"), Open::Read) {
-        Ok(file) => file.read_at(&mut first, 0).is_ok_and(|read| read == 1 && first == *b"{"),
-        Err(_) => fs.exists(&dir.join(FIRST_SNAPSHOT)),
+    match first_byte_of_quorum_state(fs, dir) {
+        Ok(first) => first == b'{',
+        Err(_) => fs.exists(&dir.join(format!("{METADATA_TOPIC}-0/{FIRST_SNAPSHOT}"))),
     }
+}
+
+/// Returns 0 if the file is empty or cannot be read, and an error if it cannot be opened.
+pub(super) fn first_byte_of_quorum_state(fs: &dyn Fs, dir: &Path) -> io::Result<u8> {
+    let (file, mut first) =
+        (fs.open(&dir.join(format!("{METADATA_TOPIC}-0/quorum-state")), Open::Read)?, [0]);
+    Ok(file.read_at(&mut first, 0).map_or(0, |_| first[0]))
 }
 
 /// Durably creates `path` and its missing parents.

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use model::{BrokerId, Uuid};
 
 use super::lock::{Locked, lock, lock_existing};
-use super::{LOCK_FILE, LogDir, meta_copy};
+use super::{LOCK_FILE, LogDir, hidden_files, meta_copy};
 use crate::checkpoint::TextFileError;
 use crate::fs::{Fs, WatchedFs};
 use crate::log_manager::future_dir::finish_moves;
@@ -37,9 +37,7 @@ pub(in crate::log_manager) fn open_all(
     let fs = &WatchedFs::new(fs, &all);
     // Take the existing locks before anything is written to any directory.
     let held = all.iter().map(|path| lock_existing(&**fs, path)).collect::<Result<Vec<_>, _>>()?;
-    let is_restored = |path: &&PathBuf| meta_copy::restore(&**fs, path, node_id, cluster_id.as_deref());
-    let restored: Vec<&PathBuf> = all.iter().copied().filter(is_restored).collect();
-    refuse_foreign(&**fs, &all, node_id, cluster_id.as_deref())?;
+    let inspected = inspect_all(&**fs, &all, node_id, cluster_id.as_deref())?;
     for (path, held) in all.iter().zip(&held) {
         // The directory may be in use. The failure to lock it is reported below.
         if held.is_none() && fs.exists(&path.join(LOCK_FILE)) {
@@ -48,8 +46,11 @@ pub(in crate::log_manager) fn open_all(
         take_over(path).map_err(|reason| LogManagerError::OfKafka { dir: (*path).clone(), reason })?;
     }
     let mut locked = Vec::with_capacity(all.len());
-    for (path, held) in all.into_iter().zip(held) {
-        locked.push(match lock(&**fs, path, held) {
+    let mut findings = Vec::with_capacity(all.len());
+    for ((path, held), inspected) in all.into_iter().zip(held).zip(inspected) {
+        findings.push(inspected.as_ref().ok().copied().flatten());
+        let inspected = inspected.map_err(|source| LogManagerError::Io { path: path.clone(), source });
+        locked.push(match inspected.and_then(|_| lock(&**fs, path, held)) {
             // A log directory can go offline, but the broker cannot run without the metadata directory.
             Err(LogManagerError::Io { source, .. }) if metadata_log_dir.as_ref() != Some(path) => {
                 Err((path.clone(), source))
@@ -87,10 +88,8 @@ pub(in crate::log_manager) fn open_all(
         });
     }
     reject_duplicate_ids(&dirs)?;
-    for dir in dirs.iter().filter(|dir| !dir.is_offline()) {
-        if restored.iter().any(|path| *path == dir.path()) {
-            dir.note_damage(&dir.path().join(META_PROPERTIES).display(), "restored the file from its copy");
-        }
+    for (dir, finding) in dirs.iter().zip(findings).filter(|(dir, _)| !dir.is_offline()) {
+        finding.iter().for_each(|finding| finding.report(dir));
         if let Err(error) = meta_copy::update(&**fs, dir.path()) {
             tracing::warn!(log_dir = %dir.path().display(), %error, "failed to copy {META_PROPERTIES}");
         }
@@ -102,6 +101,44 @@ pub(in crate::log_manager) fn open_all(
         return Err(LogManagerError::NoneOnline);
     }
     Ok(Opened { fs: Arc::clone(fs) as _, cluster_id, dirs, metadata_dir })
+}
+
+/// What was wrong with the identity of a directory.
+#[derive(Clone, Copy)]
+enum Finding {
+    DamagedIdentity,
+    PartialCopy,
+}
+
+impl Finding {
+    fn report(self, dir: &LogDir) {
+        match self {
+            Self::DamagedIdentity => dir.note_damage(&dir.path().join(META_PROPERTIES).display(), "restored the file from its copy"),
+            Self::PartialCopy => dir.note_damage(
+                &"the directory was copied without its hidden files, so logs may lack acknowledged records unless the original had stopped cleanly",
+                "treating the directory like a restored backup. `cp -a DIR/. NEW` copies all files",
+            ),
+        }
+    }
+}
+
+/// Makes the identity of each directory agree with its data. A directory for which that fails must not be used.
+fn inspect_all(
+    fs: &dyn Fs,
+    dirs: &[&PathBuf],
+    node_id: BrokerId,
+    cluster_id: Option<&str>,
+) -> Result<Vec<io::Result<Option<Finding>>>, LogManagerError> {
+    let restore = |dir: &&PathBuf| {
+        hidden_files::remove_if_orphaned(fs, dir)?;
+        Ok(meta_copy::restore(fs, dir, node_id, cluster_id).then_some(Finding::DamagedIdentity))
+    };
+    let restored: Vec<io::Result<_>> = dirs.iter().map(restore).collect();
+    refuse_foreign(fs, dirs, node_id, cluster_id)?;
+    let findings = dirs.iter().zip(restored).map(|(dir, restored)| {
+        Ok(restored?.or(hidden_files::declare_if_partial_copy(fs, dir)?.then_some(Finding::PartialCopy)))
+    });
+    Ok(findings.collect())
 }
 
 /// Verifies that all readable directories belong to one cluster and to this node. Writes nothing.

@@ -54,7 +54,7 @@ impl LogDir {
         let max = if matches!(suspicion, Suspicion::Reread(_)) { SUSPECTS_MAX / 16 } else { SUSPECTS_MAX };
         if suspects.len() < max {
             let known = suspects.entry((partition.clone(), offset)).or_insert(suspicion);
-            if !matches!(suspicion, Suspicion::Reread(_)) {
+            if !matches!(suspicion, Suspicion::Reread(_)) && *known != Suspicion::ReadFailed {
                 *known = suspicion;
             }
         }

@@ -11,7 +11,7 @@ use crate::checkpoint::{CLEANER_OFFSET_CHECKPOINT, store_text};
 use crate::fs::{RealFs, read_exact_at};
 use crate::log::MissingRecords;
 use crate::log::tests::batches::{BatchOf, contents, flush};
-use crate::log_manager::{ManagedLog, RESTORED, Redundancy};
+use crate::log_manager::{INCOMPLETE_DIR, ManagedLog, RESTORED, Redundancy};
 
 const LAST_SEGMENT: &str = "/a/t-0/00000000000000000008.log";
 
@@ -50,6 +50,19 @@ fn offsets(log: &ManagedLog) -> Vec<i64> {
     let log = log.lock().unwrap();
     let bytes = contents(&log, log.log_start_offset(), 1);
     Batches::new(&bytes).map(|batch| batch.unwrap().0.base_offset.0).collect()
+}
+
+/// Returns the offsets that can be read. All others must be marked as damaged.
+fn readable(log: &ManagedLog) -> Vec<i64> {
+    let log = log.lock().unwrap();
+    let is_readable = |offset: &i64| match log.read(Offset(*offset), log.log_end_offset(), 1, true) {
+        Err(crate::StorageError::Damaged { .. }) => false,
+        read => {
+            assert_eq!(read.unwrap().extent.unwrap().offsets().start, Offset(*offset));
+            true
+        }
+    };
+    (0..log.log_end_offset().0).filter(is_readable).collect()
 }
 
 fn missing(logs: &LogManager) -> Vec<(i64, i64)> {
@@ -120,15 +133,12 @@ fn a_copy_whose_files_are_of_any_age_serves_every_batch_that_it_has() {
         assert_eq!(log.lock().unwrap().latest_epoch(), Some(LeaderEpoch(last as i32 / 3)), "round {round}");
         assert!(copied.len() as i64 == last + 1 || !missing(&logs).is_empty(), "round {round}");
 
-        let logs = open(&restore(&copy), &["/a"]);
-        assert_eq!(offsets(&open_log(&logs, Redundancy::Candidate).unwrap()), copied, "round {round}");
-        assert_eq!(missing(&logs).is_empty(), copied.len() as i64 == last + 1, "round {round}");
-
-        let logs = open(&restore(&copy), &["/a"]);
-        let prefix =
-            (0..).zip(&copied).take_while(|(index, offset)| index == *offset).map(|(index, _)| index);
-        assert_eq!(offsets(&open_log(&logs, Redundancy::OutOfSync).unwrap()), prefix.collect::<Vec<i64>>());
-        assert_eq!(missing(&logs), [], "a follower refetches");
+        // With other replicas, a hole is damage for them to repair.
+        for redundancy in [Redundancy::Candidate, Redundancy::OutOfSync] {
+            let logs = open(&restore(&copy), &["/a"]);
+            let log = open_log(&logs, redundancy).unwrap();
+            assert_eq!((readable(&log), missing(&logs)), (copied.clone(), vec![]), "round {round}");
+        }
     }
 }
 
@@ -181,7 +191,7 @@ fn a_short_log_opens_unless_the_cluster_counts_on_it() {
         let end = 8 + (len / size) as i64;
         let logs = open(&cut(), &["/a"]);
         assert!(matches!(open_log(&logs, Redundancy::InSync), Err(LogManagerError::Unreadable { .. })));
-        assert_eq!(logs.take_placements()[0].dir, Uuid::LOST_DIR);
+        assert_eq!(logs.take_placements()[0].dir, INCOMPLETE_DIR);
         logs.set_redundancy(&partition("t", 0), Redundancy::OutOfSync);
         let later = logs.get_or_create(&partition("t", 0), id(7), config(), Millis(NOW.0 + 60_000)).unwrap();
         assert_eq!((offsets(&later).len() as i64, missing(&logs)), (end, vec![]));
@@ -198,18 +208,69 @@ fn a_short_log_opens_unless_the_cluster_counts_on_it() {
 }
 
 #[test]
-fn a_corrupt_log_is_cut_only_if_it_can_be_refetched() {
-    // Batch 9 begins a leader epoch. If batch 10 is corrupt, nothing confirms that epoch, so batch 9 is refetched too.
-    for corrupt_offset in [9, 10] {
-        let corrupt = || {
-            let fs = eleven_records(true);
-            let file = fs.open(Path::new(LAST_SEGMENT), Open::Write).unwrap();
-            file.write_at(&[IoSlice::new(&[7; 61])], (corrupt_offset - 8) * batch_bytes()).unwrap();
-            open(&fs, &["/a"])
-        };
-        assert!(open_log(&corrupt(), Redundancy::OnlyReplica).is_err());
-        assert!(open_log(&corrupt(), Redundancy::InSync).is_err());
-        assert_eq!(offsets(&open_log(&corrupt(), Redundancy::OutOfSync).unwrap()), Vec::from_iter(0..9));
+fn no_replica_gives_up_the_records_after_a_corrupt_batch() {
+    use Redundancy::*;
+    for redundancy in [OnlyReplica, InSync, OutOfSync, Candidate] {
+        let original = eleven_records(true);
+        original.flip_bits(Path::new(LAST_SEGMENT), batch_bytes() as usize + 16, 1).unwrap();
+        let copy = restore(&files(&eleven_records(false)));
+        copy.flip_bits(Path::new("/a/t-0/00000000000000000000.log"), batch_bytes() as usize + 70, 1).unwrap();
+        for (fs, damaged) in [(original, 9), (copy, 1)] {
+            let logs = open(&fs, &["/a"]);
+            let expected: Vec<i64> = (0..11).filter(|it| *it != damaged).collect();
+            assert_eq!(readable(&open_log(&logs, redundancy).unwrap()), expected, "{redundancy:?}");
+            assert_eq!(names_like(&fs, "/a/t-0", ".stray"), Vec::<String>::new());
+        }
+    }
+}
+
+fn remove_from_dir(fs: &SimFs, matches: impl Fn(&str) -> bool) {
+    for name in fs.read_dir(Path::new("/a")).unwrap().iter().filter(|name| matches(name)) {
+        let path = Path::new("/a").join(name);
+        if name == "t-0" { fs.remove_dir_all(&path) } else { fs.remove_file(&path) }.unwrap();
+    }
+}
+
+#[test]
+fn hidden_files_do_not_give_an_emptied_directory_its_former_identity() {
+    for is_formatted_again in [false, true] {
+        let fs = eleven_records(true);
+        remove_from_dir(&fs, |name| !name.starts_with('.'));
+        if is_formatted_again {
+            let properties = MetaProperties {
+                cluster_id: "c".into(),
+                node_id: BrokerId(1),
+                directory_id: Some(id(u128::MAX / 7)),
+            };
+            properties.store(&fs, &Path::new("/a").join(META_PROPERTIES)).unwrap();
+        }
+        let logs = open(&fs, &["/a"]);
+        assert_eq!(logs.dirs()[0].found_damage().count, 0, "nothing is restored");
+        assert_eq!((logs.partitions(), logs.previous_broker_epoch()), (vec![], None));
+    }
+}
+
+#[test]
+fn the_copy_of_the_identity_survives_a_power_cut() {
+    let fs = SimFs::new();
+    let logs = open_as(&fs, &["/a"], 1, Some("ours")).unwrap();
+    append_until(&fs, &logs, 1);
+    let fs = fs.only_synced();
+    remove_from_dir(&fs, |name| name == META_PROPERTIES);
+    assert_eq!(open(&fs, &["/a"]).cluster_id(), "ours");
+}
+
+#[test]
+fn data_without_its_hidden_files_is_a_copy() {
+    for has_checkpoints in [true, false] {
+        let fs = eleven_records(false);
+        remove_from_dir(&fs, |name| {
+            name.starts_with('.') || !has_checkpoints && name.ends_with("checkpoint")
+        });
+        assert_eq!(open(&fs, &["/a"]).dirs()[0].found_damage().count, 1);
+        let logs = open(&fs.only_synced(), &["/a"]);
+        assert!(logs.is_restored(), "until the controller knows");
+        assert_eq!(offsets(&open_log(&logs, Redundancy::InSync).unwrap()), Vec::from_iter(0..11));
     }
 }
 

@@ -2,6 +2,8 @@
 //! or refuse to serve. It may never be wrong.
 
 mod changes;
+mod headers;
+mod removals;
 
 use std::ops::RangeInclusive;
 use std::path::Path;
@@ -17,6 +19,7 @@ use crate::log_manager::{LogManagerError, Redundancy};
 const TOPIC_ID: Uuid = Uuid::from_u128(7 << 100);
 const START: Offset = Offset(3);
 const OFFSETS: RangeInclusive<i64> = 0..=59;
+const END: Offset = Offset(*OFFSETS.end() + 1);
 
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Harm {
@@ -157,6 +160,14 @@ impl Case {
         }
         panic!("the log stays unreadable: {:?}", view(log).err());
     }
+}
+
+/// Opens the log of `case` after a clean stop.
+fn opened(case: &Case, disk: &SimFs) -> (SimFs, Arc<LogManager>, Arc<ManagedLog>) {
+    let fs = disk.only_synced();
+    let logs = Arc::new(manager(&fs));
+    let log = case.open(&logs, NOW).unwrap();
+    (fs, logs, log)
 }
 
 fn view(log: &ManagedLog) -> Result<View, StorageError> {

@@ -2,16 +2,7 @@
 
 use super::*;
 
-const END: Offset = Offset(*OFFSETS.end() + 1);
 const INDEX_HARMS: [Harm; 3] = [Harm::FlippedBit(25), Harm::Cut, Harm::Emptied];
-
-/// Opens the log of `case` after a clean stop.
-fn opened(case: &Case, disk: &SimFs) -> (SimFs, Arc<LogManager>, Arc<ManagedLog>) {
-    let fs = disk.only_synced();
-    let logs = Arc::new(manager(&fs));
-    let log = case.open(&logs, NOW).unwrap();
-    (fs, logs, log)
-}
 
 fn index_harms(fs: &SimFs) -> Vec<(PathBuf, Harm)> {
     let indexes = files(fs).into_iter().filter(|path| path.extension().is_some_and(|it| it == "txnindex"));

@@ -1,7 +1,4 @@
-//! Opens a log from disk, and carries out the decision of [`super::trust`] if it has lost records.
-//!
-//! With `flush.messages=1`, an in-sync replica has fsynced every committed record, so its checkpointed high watermark is
-//! evidence of a loss too. It also covers records that were only in the flush journal.
+//! Opens a log from disk: gathers the facts for its recovery, and carries out the [`Verdict`] if it turns out to be short.
 
 use std::sync::Arc;
 
@@ -10,12 +7,11 @@ use model::{Millis, TopicPartition, Uuid};
 
 use super::log_dir::{LogDir, Suspicion};
 use super::managed_log::ManagedLog;
-use super::trust::{Loss, Redundancy, Verdict, decide};
 use super::{Entry, LogManager, LogManagerError, dir_name};
-use crate::error::StorageError;
+use crate::journal::JournaledTail;
 use crate::location::LogLocation;
-use crate::log::{Log, MissingRecords, OpenHint, RecoveryReport};
-use crate::recovery::{Opening, Origin, Trust};
+use crate::log::{Log, MissingRecords, RecoveryReport};
+use crate::recovery::{Facts, Origin, Redundancy, Stop, Verdict};
 
 impl LogManager {
     /// Records what the cluster expects of a log on disk. It takes effect when the log is opened.
@@ -29,6 +25,17 @@ impl LogManager {
     #[must_use]
     pub fn logs_missing_records(&self) -> Vec<(TopicPartition, MissingRecords)> {
         self.missing.lock().iter().map(|(partition, missing)| (partition.clone(), *missing)).collect()
+    }
+
+    /// Records that a log is served without records that no replica has.
+    pub fn note_missing_records(&self, partition: &TopicPartition, missing: MissingRecords) {
+        self.missing.lock().insert(partition.clone(), missing);
+    }
+
+    /// Returns whether an earlier run of this node has left partitions.
+    #[must_use]
+    pub fn has_own_logs(&self) -> bool {
+        self.dirs.iter().any(|dir| dir.checkpointed_logs().iter().any(|log| dir.summary(log).is_some()))
     }
 
     /// Returns whether a log directory is a copy, such as a restored backup, that no controller has been told about yet.
@@ -54,42 +61,16 @@ impl LogManager {
         config: &LogConfig,
         now: Millis,
     ) -> Result<(Arc<ManagedLog>, RecoveryReport), LogManagerError> {
-        let (dir, redundancy) = (&entry.dir, *entry.redundancy.lock());
+        let (dir, journaled) = (&entry.dir, entry.dir.journaled(partition));
         let failed = |source| LogManagerError::Log { partition: partition.clone(), source };
-        let can_refetch = decide(redundancy, Loss::Corrupt) == Verdict::Refetch;
-        let summary = dir
-            .summary(partition)
-            .filter(|it| it.topic_id == topic_id && dir.origin(partition) == Origin::Own);
-        let (hint, trust) = hint_and_trust(dir, partition);
-        let journaled = dir.journaled(partition);
-        let open = |origin| {
-            let location = LogLocation::new(dir.fs_of_log(partition), dir.path().join(dir_name(partition)));
-            Log::open_with(
-                location,
-                (partition.clone(), topic_id),
-                config.clone(),
-                Opening { hint, trust, origin, summary },
-                &journaled,
-                now,
-            )
-        };
-        let origin = dir.origin(partition);
-        let is_copy = origin == Origin::Copy;
-        // Compaction leaves gaps too, so only a leader's copy of the records after a gap justifies removing them.
-        let ends_at_gap = is_copy && redundancy == Redundancy::OutOfSync;
-        let opened = match open(if ends_at_gap { Origin::RefetchableCopy } else { origin }) {
-            Err(error @ StorageError::Corrupt { .. }) if can_refetch => {
-                tracing::warn!(%partition, %error, "log is corrupt; keeping its intact prefix");
-                dir.count_damage(&error);
-                open(Origin::RefetchableCopy)
-                    .and_then(|(mut log, report)| log.drop_unconfirmed_epoch().map(|()| (log, report)))
-            }
-            opened => opened,
-        };
-        let (mut log, report) = opened.map_err(failed)?;
-        log.set_checkpointed(hint.is_verified(origin));
-        let may_be_unflushed = hint.recovery_point <= Some(log.log_start_offset());
-        if origin == Origin::Own && !hint.clean_shutdown && may_be_unflushed {
+        let facts = gather_facts(entry, partition, topic_id, config, &journaled);
+        let location = LogLocation::new(dir.fs_of_log(partition), dir.path().join(dir_name(partition)));
+        let (mut log, report) =
+            Log::open_with(location, (partition.clone(), topic_id), config.clone(), facts, &journaled, now)
+                .map_err(failed)?;
+        log.set_checkpointed(facts.is_checkpointed());
+        let is_own = facts.origin == Origin::Own;
+        if is_own && facts.stop != Stop::Clean && facts.recovery_point <= Some(log.log_start_offset()) {
             log.restore_topic_id().map_err(failed)?;
             // After a replay of the journal the records are synced, so no flush is due.
             if !journaled.is_empty() {
@@ -97,22 +78,19 @@ impl LogManager {
             }
         }
         // The next checkpoint must cover these gaps: after a power cut, recovery ends a log at the first gap above its recovery point.
-        let has_old_gaps = hint.recovery_point.is_none() && log.has_pending_gaps();
-        if origin != Origin::Own || has_old_gaps || report.is_rebuilt {
+        let has_old_gaps = facts.recovery_point.is_none() && log.has_pending_gaps();
+        if !is_own || has_old_gaps || report.is_rebuilt {
             log.sync().map_err(failed)?;
         }
         let end = log.log_end_offset();
-        let commits_synced = origin == Origin::Own && config.flush_messages == 1;
-        let committed = (is_copy || commits_synced && !can_refetch).then(|| dir.high_watermark(partition));
-        let tail = MissingRecords::between(end, dir.flushed_offset(partition).max(committed));
+        let tail = MissingRecords::between(end, dir.flushed_offset(partition).max(facts.committed));
         // Gaps between the segments of a compacted log are normal.
         let hole = report.hole.filter(|_| !config.cleanup_policy.compact);
-        let verdict = decide(redundancy, if is_copy { Loss::Outdated } else { Loss::Short });
-        self.judge(dir, partition, (tail, hole), verdict)?;
+        self.judge(dir, partition, (tail, hole), Verdict::on_short_log(&facts))?;
         report_damage(dir, &log, &report);
-        if !is_copy
-            && (hint.recovery_point > Some(end) || commits_synced && dir.high_watermark(partition) > end)
-        {
+        // The next recovery must not find the log short again. A copy gets new checkpoints anyway.
+        let committed = (is_own && config.flush_messages == 1).then(|| dir.high_watermark(partition));
+        if facts.origin != Origin::Copy && facts.recovery_point.max(committed) > Some(end) {
             dir.lower_offsets_while(&*self.fs, partition, (end, log.summary().digest), || Ok(()))
                 .map_err(failed)?;
         }
@@ -135,6 +113,9 @@ impl LogManager {
     ) -> Result<(), LogManagerError> {
         match tail.map(|tail| (tail, verdict)) {
             Some((missing, Verdict::Offline)) => {
+                // Otherwise a log whose directory was removed would wait for an operator to put it back.
+                let path = dir.path().join(dir_name(partition));
+                self.fs.create_dir_all(&path).map_err(|source| LogManagerError::Io { path, source })?;
                 return Err(LogManagerError::Short { partition: partition.clone(), missing });
             }
             Some((MissingRecords { from, to }, Verdict::Refetch)) => {
@@ -152,7 +133,7 @@ impl LogManager {
                 %partition, %from, %to,
                 "log is missing records that no replica can supply; serving the rest, and new records may reuse the lost offsets"
             );
-            self.missing.lock().insert(partition.clone(), missing);
+            self.note_missing_records(partition, missing);
         }
         Ok(())
     }
@@ -170,19 +151,40 @@ fn report_damage(dir: &LogDir, log: &Log, report: &RecoveryReport) {
     log.damage().iter().for_each(|damage| dir.suspect(partition, damage.segment, Suspicion::Invalid));
 }
 
-fn hint_and_trust(dir: &LogDir, partition: &TopicPartition) -> (OpenHint, Trust) {
-    let was_undeleted = dir.was_undeleted(partition);
-    let hint = OpenHint {
+fn gather_facts(
+    entry: &Entry,
+    partition: &TopicPartition,
+    topic_id: Uuid,
+    config: &LogConfig,
+    journaled: &[JournaledTail],
+) -> Facts {
+    let (dir, redundancy) = (&entry.dir, *entry.redundancy.lock());
+    let origin = dir.origin(partition);
+    let stop = if dir.was_undeleted(partition) {
+        Stop::MachineDied
+    } else if dir.was_closed(partition) {
+        Stop::Clean
+    } else if dir.is_same_boot() {
+        Stop::ProcessDied
+    } else {
+        Stop::MachineDied
+    };
+    let had_committed = match origin {
+        // With `flush.messages=1`, a record commits only once every in-sync replica has fsynced it, if only in the flush journal.
+        Origin::Own => {
+            config.flush_messages == 1 && matches!(redundancy, Redundancy::OnlyReplica | Redundancy::InSync)
+        }
+        Origin::Kafka => false,
+        Origin::Copy => true,
+    };
+    Facts {
+        origin,
+        stop,
+        redundancy,
         recovery_point: dir.recovery_point(partition),
         log_start_offset: dir.log_start_offset(partition),
-        clean_shutdown: !was_undeleted && dir.was_closed(partition),
-    };
-    let trust = if hint.clean_shutdown {
-        Trust::Closed
-    } else if dir.is_same_boot() && !was_undeleted {
-        Trust::Written
-    } else {
-        Trust::Flushed
-    };
-    (hint, trust)
+        committed: had_committed.then(|| dir.high_watermark(partition)),
+        journaled_from: journaled.iter().map(|tail| tail.from).min(),
+        summary: dir.summary(partition).filter(|it| it.topic_id == topic_id && origin == Origin::Own),
+    }
 }

@@ -1,0 +1,83 @@
+//! Notices when a directory's hidden files and its data have been separated. A shell's `*` does that, because it skips hidden files.
+//!
+//! | command | result | consequence |
+//! |---|---|---|
+//! | `rm -rf dir/*` | hidden files without data | They are removed, and the directory is a new one. |
+//! | `cp -a dir/* new` | data without hidden files, so without the flush journal | The directory is a restored backup. |
+//!
+//! Both checks run before anything is written to the directory.
+
+use std::io;
+use std::path::Path;
+
+use super::meta_copy::{self, META_COPY};
+use super::provenance::{IDENTITY, RESTORED};
+use super::state_files::LOG_STATE;
+use super::{BOOT_ID, CLEAN_SHUTDOWN, LOCK_FILE, is_of_kafka};
+use crate::checkpoint::{RECOVERY_POINT_CHECKPOINT, load_checkpoint, store_text};
+use crate::fs::{Fs, remove_if_exists};
+use crate::journal::Location;
+use crate::log_manager::{METADATA_TOPIC, SCRUB_STATE, parse_dir_name};
+use crate::meta_properties::{META_PROPERTIES, MetaProperties};
+use crate::reserve::RESERVE_FILE;
+
+/// Shows that a controller has kept its metadata log in this directory, and so may have voted with the directory's id.
+pub const QUORUM_MEMBER: &str = ".quorum-member";
+
+/// Removes the hidden files of a directory that has lost its identity and all its logs. It may have been formatted again since.
+pub(super) fn remove_if_orphaned(fs: &dyn Fs, dir: &Path) -> io::Result<()> {
+    if !fs.exists(&dir.join(META_COPY)) {
+        return Ok(());
+    }
+    let Ok(current) = MetaProperties::load(fs, &dir.join(META_PROPERTIES)) else { return Ok(()) };
+    // A new format can have written a metadata log.
+    let is_data = |name: &String| is_log(name) || current.is_none() && name.starts_with(METADATA_TOPIC);
+    if current.as_ref().is_some_and(|it| !meta_copy::is_of_other_dir(fs, dir, it))
+        || fs.read_dir(dir)?.iter().any(is_data)
+    {
+        return Ok(());
+    }
+    tracing::warn!(log_dir = %dir.display(), "log directory was emptied except for its hidden files; using it as a new disk");
+    Location::within(dir).release(fs, dir)?;
+    // The copy goes last, so that a crash repeats this.
+    for names in [&[LOG_STATE, CLEAN_SHUTDOWN, BOOT_ID, SCRUB_STATE, QUORUM_MEMBER][..], &[META_COPY]] {
+        names.iter().try_for_each(|name| remove_if_exists(fs, &dir.join(name)))?;
+        fs.sync_dir(dir)?;
+    }
+    Ok(())
+}
+
+/// Durably declares a directory restored if Ottla has written its data, and its hidden files are missing. Returns whether it did.
+pub(super) fn declare_if_partial_copy(fs: &dyn Fs, dir: &Path) -> io::Result<bool> {
+    let has = |name| fs.exists(&dir.join(name));
+    if !has(META_PROPERTIES)
+        || [META_COPY, IDENTITY, BOOT_ID, RESERVE_FILE, CLEAN_SHUTDOWN, RESTORED].into_iter().any(has)
+    {
+        return Ok(false);
+    }
+    let is_partial = match load_checkpoint(fs, &dir.join(RECOVERY_POINT_CHECKPOINT)) {
+        // Apache Kafka's has no checksum.
+        Ok(Some((_, has_checksum))) => has_checksum,
+        // A node that was killed leaves its lock file.
+        _ => {
+            !has(LOCK_FILE)
+                && !is_of_kafka(fs, dir)
+                && (has_voted(fs, dir) || fs.read_dir(dir)?.iter().any(|it| is_log(it)))
+        }
+    };
+    if is_partial {
+        store_text(fs, &dir.join(RESTORED), "").map_err(io::Error::other)?;
+    }
+    Ok(is_partial)
+}
+
+/// Returns whether `name` is that of a partition's directory, even a deleted, stray or moving one.
+fn is_log(name: &str) -> bool {
+    let has_suffix = ["-delete", "-stray", "-future"].iter().any(|it| name.ends_with(it));
+    !name.starts_with(METADATA_TOPIC) && (has_suffix || parse_dir_name(name).is_some())
+}
+
+/// Returns whether a controller has run on the directory. A format leaves `quorum-state` zeroed.
+fn has_voted(fs: &dyn Fs, dir: &Path) -> bool {
+    super::lock::first_byte_of_quorum_state(fs, dir).is_ok_and(|first| first != 0)
+}

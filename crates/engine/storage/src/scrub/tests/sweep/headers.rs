@@ -1,0 +1,64 @@
+//! Flipped bits in the header fields on which a search relies. Each answer must be right or an error, before any repair.
+
+use super::*;
+
+/// The last byte of the base offset, the leader epoch, the last offset delta and the largest timestamp.
+const FIELDS: [usize; 4] = [7, 15, 26, 42];
+
+fn read(log: &ManagedLog, from: i64, bound: i64, max_bytes: usize) -> Option<Vec<u8>> {
+    let read = log.lock().unwrap().read(Offset(from), Offset(bound), max_bytes, true).ok()?;
+    let mut bytes = Vec::new();
+    if let Some((slice, extent)) = read.slice.zip(read.extent) {
+        check_read(log, &slice, &extent).ok()?;
+        slice.read_to(&mut bytes).unwrap();
+    }
+    Some(bytes)
+}
+
+#[test]
+fn no_read_or_lookup_is_misled_by_a_flipped_header() {
+    for is_compacted in [false, true] {
+        let case = Case::new(is_compacted);
+        let [_, disk] = case.disks();
+        let (_, _logs, intact) = opened(&case, &disk);
+        let flips = FIELDS.into_iter().flat_map(|field| [8, 16].map(|mask| (field, mask)));
+        for ((field, mask), offset) in flips.flat_map(|flip| (8..20).map(move |offset| (flip, offset))) {
+            let (fs, _logs, log) = opened(&case, &disk);
+            let extent = log.lock().unwrap().read(Offset(offset), END, 1, true).unwrap().extent.unwrap();
+            let path = format!("/a/t-0/{:020}.log", extent.segment.0);
+            fs.flip_bits(Path::new(&path), extent.positions.start as usize + field, mask).unwrap();
+            for from in offset - 3..offset + 3 {
+                let name = format!(
+                    "compacted: {is_compacted}, byte {field} ^ {mask} at offset {offset}, from {from}"
+                );
+                for (bound, max_bytes) in [(END.0, 1), (END.0, 300), (from + 2, 1_000)] {
+                    let [found, expected] = [&log, &intact].map(|it| read(it, from, bound, max_bytes));
+                    // A read may end early, if it makes progress.
+                    let is_right = |(found, expected): (Vec<u8>, Vec<u8>)| {
+                        expected.starts_with(&found) && found.is_empty() == expected.is_empty()
+                    };
+                    assert!(found.zip(expected).is_none_or(is_right), "{name}, {max_bytes} bytes");
+                }
+                let [found, expected] =
+                    [&log, &intact].map(|it| it.lock().unwrap().offset_for_timestamp(NOW.0 + from, END).ok());
+                assert!(found.is_none() || found == expected, "{name}: {found:?}");
+            }
+        }
+    }
+}
+
+#[test]
+fn a_flipped_epoch_in_the_last_batch_does_not_become_the_logs_epoch() {
+    let case = Case::new(false);
+    let [_, disk] = case.disks();
+    let path =
+        files(&disk).into_iter().filter(|it| it.extension().is_some_and(|it| it == "log")).max().unwrap();
+    let position = disk.file_len(&path).unwrap() as usize - case.batches.last().unwrap().len();
+    disk.flip_bits(&path, position + 15, 64).unwrap();
+    let (_, _logs, log) = opened(&case, &disk);
+    let log = log.lock().unwrap();
+    assert_eq!(
+        (log.latest_epoch(), log.log_end_offset(), log.damage().len()),
+        (Some(LeaderEpoch(4)), END, 1)
+    );
+}

@@ -1,0 +1,74 @@
+//! Checks the headers on which a search has relied.
+//!
+//! No checksum covers a base offset. Where offsets are contiguous, the search itself notices a wrong one. But in a compacted log it looks
+//! like a gap: if a flipped bit turns the batch at 200 into one at 72, a search for 200 skips it. Only its overlap with a neighbour tells.
+
+use model::Offset;
+use model::batch::check_crc;
+
+use super::{BatchAt, Segment};
+use crate::error::StorageError;
+use crate::fs::mapped_reads::inspect;
+
+impl Segment {
+    /// Checks the batches around `offset`, which no batch seems to hold. The segment ends at `end`.
+    pub(crate) fn check_gap(&self, offset: Offset, end: Offset) -> Result<(), StorageError> {
+        let from = self.index.position_before(Offset(offset.0 - 1)).map_err(|error| self.failed(error))?;
+        // The last batch that the search has skipped may claim too few records.
+        self.check_order(from, self.base_offset, offset, end)?
+            .map_or(Ok(()), |skipped| self.check_crc(skipped))
+    }
+
+    /// Checks that the batches before `position` can end at `offset`. The segment ends at `end`.
+    pub(crate) fn check_boundary(
+        &self,
+        position: u64,
+        offset: Offset,
+        end: Offset,
+    ) -> Result<(), StorageError> {
+        self.check_order(position, offset, offset, end).map(drop)
+    }
+
+    /// Checks that the batches from `position` on ascend from `floor` and end by `end`, up to the second one from `offset` on. Returns the
+    /// last one before `offset`.
+    fn check_order(
+        &self,
+        position: u64,
+        mut floor: Offset,
+        offset: Offset,
+        end: Offset,
+    ) -> Result<Option<BatchAt>, StorageError> {
+        let (file, path) = (self.file()?, self.path());
+        let (mut scan, mut before) = (self.scan(&*file, &path, position, self.size), None);
+        while let Some((position, header)) = scan.next()? {
+            if header.base_offset < floor {
+                return Err(self.corrupt(
+                    position,
+                    format!("base offset {}, expected at least {floor}", header.base_offset),
+                ));
+            } else if floor > offset {
+                break;
+            }
+            floor = header.next_offset();
+            if floor <= offset {
+                before = Some(BatchAt { position, header });
+            }
+        }
+        if floor > end {
+            return Err(
+                self.corrupt(position, format!("a batch ends at offset {floor}, and its segment at {end}"))
+            );
+        }
+        Ok(before)
+    }
+
+    pub(crate) fn check_crc(&self, BatchAt { position, header }: BatchAt) -> Result<(), StorageError> {
+        let checked = inspect(&*self.file()?, position, header.size(), check_crc)
+            .map_err(|error| self.failed(error))?;
+        checked.map_err(|error| self.corrupt(position, error.to_string()))
+    }
+
+    fn corrupt(&self, position: u64, reason: String) -> StorageError {
+        StorageError::Corrupt { path: self.path(), position, reason }
+    }
+}
