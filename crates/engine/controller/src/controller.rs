@@ -50,6 +50,8 @@ pub struct ControllerOptions {
     pub directory_id: Uuid,
     /// Whether the metadata log directory is a copy, such as a restored backup. See [`Controller::vote_regained`].
     pub is_copy: bool,
+    /// An earlier run has left partitions on this node, so it must not found a new cluster by itself.
+    pub has_partitions: bool,
     pub quorum: QuorumOptions,
     pub metadata_log_dir: PathBuf,
     pub fs: Arc<dyn Fs>,
@@ -142,6 +144,7 @@ impl Controller {
             node_id: options.node_id,
             directory_id: options.directory_id,
             is_copy: options.is_copy,
+            has_partitions: options.has_partitions,
             cluster_id: Arc::from(&*options.cluster_id),
             quorum: options.quorum.clone(),
             dir: options.metadata_log_dir.clone(),

@@ -17,6 +17,7 @@ use metadata::{MetadataImage, PartitionImage};
 use model::{BrokerEpoch, BrokerId, LeaderEpoch, Offset, Uuid};
 use protocol::tags;
 use protocol::unclean_election::{LogEnd, PARTITIONS_MAX, ReplicaLog};
+use storage::log_manager::INCOMPLETE_DIR;
 use timebase::Monotonic;
 
 use crate::partition_change::{is_locating_log, is_online};
@@ -105,8 +106,12 @@ impl LogSurvey {
         }
         let mut candidates = self.update(now, image, id, partition);
         let first_asked_at = candidates.iter().map(|it| it.asked_at).min();
-        let searching =
-            partition.replicas.iter().find(|id| is_locating_log(partition, **id) && is_active(image, **id));
+        // A short log opens within seconds of losing its eligibility, and may be the longest.
+        let is_opening = |id| partition.directory(id) == Some(INCOMPLETE_DIR) && !partition.is_electable(id);
+        let searching = partition
+            .replicas
+            .iter()
+            .find(|id| (is_locating_log(partition, **id) || is_opening(**id)) && is_active(image, **id));
         if let Some(searching) =
             searching.filter(|_| first_asked_at.is_none_or(|at| now < at.plus_ms(REPORT_TIMEOUT_MS)))
         {

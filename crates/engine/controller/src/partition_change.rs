@@ -55,6 +55,8 @@ pub(crate) struct PartitionChange<'a> {
     disqualified: Option<BrokerId>,
     /// Counts as the last known leader, whose return makes the controller compare the logs.
     last_resort: Option<BrokerId>,
+    /// Without a leader, all replicas count as last known leaders.
+    compares_all: bool,
     replicas: Vec<BrokerId>,
     adding: Vec<BrokerId>,
     removing: Vec<BrokerId>,
@@ -86,6 +88,7 @@ impl<'a> PartitionChange<'a> {
             distrusted: None,
             disqualified: None,
             last_resort: None,
+            compares_all: false,
             replicas: before.replicas.clone(),
             adding: before.adding.clone(),
             removing: before.removing.clone(),
@@ -166,6 +169,13 @@ impl<'a> PartitionChange<'a> {
         }
         self.last_resort = Some(id);
         self.distrust(id)
+    }
+
+    /// Disqualifies a replica whose log is short. If no complete one is left, the longest log is elected once all replicas are online.
+    #[must_use]
+    pub(crate) fn incomplete(mut self, id: BrokerId) -> Self {
+        self.compares_all = self.keeps_eligible;
+        self.disqualify(id)
     }
 
     /// The leader gets a new epoch even if it stays.
@@ -327,7 +337,7 @@ impl<'a> PartitionChange<'a> {
             self.elr.retain(has_log);
         }
         if leader.is_some() {
-            // A replica whose log failed to open may cut it to its intact prefix, but only once it is not eligible.
+            // A replica whose log failed to open may discard it, but only once it is not eligible.
             self.elr.retain(|id| self.before.directory(*id) != Some(Uuid::LOST_DIR));
         }
         (leader, is_unclean)
@@ -368,7 +378,9 @@ impl<'a> PartitionChange<'a> {
         // The ISR may keep members that cannot lead yet. If those crash too, only this tells who led last.
         let is_left_leaderless =
             self.keeps_eligible && leader.is_none() || record.isr.as_deref() == Some(&[]);
-        if let Some(last) = self.last_resort.or(last_leader.filter(|_| is_left_leaderless)) {
+        if self.compares_all && leader.is_none() {
+            record.last_known_elr = (*known != self.replicas).then(|| numbers(&self.replicas));
+        } else if let Some(last) = self.last_resort.or(last_leader.filter(|_| is_left_leaderless)) {
             if **known != [last] {
                 record.last_known_elr = Some(vec![last.0]);
             }

@@ -5,11 +5,11 @@ use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 
 use arc_swap::ArcSwap;
-use metadata::{MetadataDelta, MetadataImage, PartitionImage, TopicImage};
+use metadata::{LeaderRecoveryState, MetadataDelta, MetadataImage, PartitionImage, TopicImage};
 use model::{BrokerId, Millis, TopicPartition, Uuid};
 use parking_lot::{Mutex, RwLock};
 use storage::log::LogConfig;
-use storage::log_manager::{LogManagerError, Redundancy};
+use storage::log_manager::{INCOMPLETE_DIR, LogManagerError, Redundancy};
 use timebase::Monotonic;
 
 use crate::counters::Traffic;
@@ -313,7 +313,7 @@ impl ReplicaManager {
         let me = self.host.node_id;
         for (partition, image) in existing.iter().zip(&image.partitions) {
             let is_lost = image.directory(me) == Some(Uuid::LOST_DIR);
-            if is_lost {
+            if is_lost || image.directory(me) == Some(INCOMPLETE_DIR) {
                 self.host.log_manager.report_if_intact(partition.id(), topic.id);
             }
             if is_lost && image.leader.is_some() && !image.isr.contains(&me) {
@@ -425,9 +425,14 @@ impl ReplicaManager {
 }
 
 fn redundancy(partition: &PartitionImage, me: BrokerId) -> Redundancy {
-    let is_counted_on = partition.is_electable(me);
+    // A controller of an earlier release ends the eligibility of a short log only when that reports its directory again.
+    let is_known_short = partition.directory(me) == Some(INCOMPLETE_DIR) && !partition.isr.contains(&me);
+    let is_counted_on = partition.is_electable(me) && !(is_known_short && partition.leader.is_some());
+    let is_unclean_leader =
+        partition.leader == Some(me) && partition.leader_recovery_state == LeaderRecoveryState::Recovering;
     match partition.replicas.len() {
         1 => Redundancy::OnlyReplica,
+        _ if is_unclean_leader => Redundancy::OnlyReplica,
         _ if is_counted_on => Redundancy::InSync,
         _ if partition.leader.is_none() => Redundancy::Candidate,
         _ => Redundancy::OutOfSync,

@@ -24,6 +24,7 @@ pub(super) fn controller_options(
         cluster_id: log_manager.cluster_id().to_owned(),
         directory_id: log_manager.metadata_dir().map_or(model::Uuid::ZERO, |dir| dir.id()),
         is_copy: log_manager.metadata_dir().is_some_and(|dir| dir.has_copied_metadata()),
+        has_partitions: log_manager.has_own_logs(),
         quorum,
         metadata_log_dir: config.metadata_log_dir(),
         fs: log_manager.metadata_fs(),

@@ -4,6 +4,7 @@
 use metadata::{MetadataImage, MetadataRecord};
 use model::{BrokerId, Uuid};
 use protocol::records::metadata::partition_change_record::PartitionChangeRecord;
+use storage::log_manager::INCOMPLETE_DIR;
 
 use crate::config_rules::ConfigRules;
 use crate::decision::Decision;
@@ -45,7 +46,9 @@ pub(crate) fn decide(
         let change = PartitionChange::of(&after, topic_rules, place, partition);
         // A replica without its files starts empty. It must not count as complete if another replica may be.
         let has_others = partition.electable().any(|other| *other != id);
-        let change = if is_suspect || !works && has_others && was_locating_log(image, id, *assignment) {
+        let change = if is_lost && assignment.directory == INCOMPLETE_DIR {
+            change.incomplete(id)
+        } else if is_suspect || !works && has_others && was_locating_log(image, id, *assignment) {
             change.distrust(id)
         } else if is_lost {
             change.without(id)

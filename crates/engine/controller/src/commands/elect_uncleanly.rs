@@ -69,11 +69,11 @@ pub(super) fn elect(
 }
 
 /// Returns whether waiting for further replicas is pointless: none is known to be complete, and the last leader is online. Only
-/// clusters with eligible leader replicas record the last leader.
+/// clusters with eligible leader replicas record the last leader. If its log was short, they record all replicas instead.
 fn is_last_leader_back(image: &MetadataImage, partition: &PartitionImage) -> bool {
-    let [last] = partition.last_known_elr[..] else { return false };
+    let mut awaited = partition.last_known_elr.iter().filter(|id| partition.replicas.contains(id)).peekable();
     partition.isr.is_empty()
         && partition.elr.is_empty()
-        && partition.replicas.contains(&last)
-        && is_online(image, partition, last)
+        && awaited.peek().is_some()
+        && awaited.all(|id| is_online(image, partition, *id))
 }

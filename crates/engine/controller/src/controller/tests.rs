@@ -68,6 +68,7 @@ fn options(fs: Arc<dyn Fs>, dir: &Path) -> ControllerOptions {
         cluster_id: "c".to_owned(),
         directory_id: Uuid([4; 16]),
         is_copy: false,
+        has_partitions: false,
         quorum: crate::QuorumOptions {
             origin: crate::QuorumOrigin::Alone,
             listeners: Vec::new(),

@@ -4,6 +4,7 @@ mod abstention;
 mod contact;
 mod elections;
 mod leader_failover;
+mod lost_log;
 mod reachability;
 mod restored;
 mod snapshot_maintenance;
@@ -58,6 +59,8 @@ pub(crate) struct NodeOptions {
     pub(crate) directory_id: Uuid,
     /// Whether `dir` is a copy, which may lack entries and votes that this node has acknowledged.
     pub(crate) is_copy: bool,
+    /// See `ControllerOptions::has_partitions`.
+    pub(crate) has_partitions: bool,
     pub(crate) cluster_id: Arc<str>,
     pub(crate) quorum: QuorumOptions,
     pub(crate) dir: PathBuf,

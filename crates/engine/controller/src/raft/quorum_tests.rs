@@ -114,6 +114,7 @@ fn options(world: &World, me: &Voter, origin: QuorumOrigin, disk: &SimFs) -> Nod
         node_id: me.id,
         directory_id: me.directory_id,
         is_copy: false,
+        has_partitions: false,
         cluster_id: CLUSTER.into(),
         quorum: QuorumOptions {
             origin,

@@ -57,6 +57,29 @@ fn an_out_of_sync_replica_relies_on_others_only_while_there_is_a_leader() {
     assert_eq!(redundancy(&led, BrokerId(1)), Redundancy::OutOfSync);
     let eligible = PartitionImage { elr: vec![BrokerId(1)], ..led };
     assert_eq!(redundancy(&eligible, BrokerId(1)), Redundancy::InSync, "it leads if broker 2 fails");
+    let short = PartitionImage { directories: vec![INCOMPLETE_DIR, Uuid::UNASSIGNED_DIR], ..eligible };
+    assert_eq!(
+        redundancy(&short, BrokerId(1)),
+        Redundancy::OutOfSync,
+        "its next report ends its eligibility"
+    );
+    let waiting = PartitionImage { leader: None, isr: Vec::new(), ..short };
+    assert_eq!(
+        redundancy(&waiting, BrokerId(1)),
+        Redundancy::InSync,
+        "broker 2 may be down, with a longer log"
+    );
+    let elected = PartitionImage {
+        leader: Some(BrokerId(1)),
+        isr: vec![BrokerId(1)],
+        leader_recovery_state: LeaderRecoveryState::Recovering,
+        ..waiting
+    };
+    assert_eq!(
+        redundancy(&elected, BrokerId(1)),
+        Redundancy::OnlyReplica,
+        "an operator has accepted the loss"
+    );
 }
 
 #[test]

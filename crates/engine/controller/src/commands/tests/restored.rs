@@ -110,6 +110,25 @@ fn a_replica_whose_log_fails_to_open_is_no_eligible_leader_while_another_leads()
     }
 }
 
+#[test]
+fn the_longest_of_short_logs_is_elected_once_all_can_be_compared() {
+    let mut world = world(&[1, 2, 3], 1);
+    let topic_id = world.image.topic("min2").unwrap().id;
+    let report = |world: &mut World, id: u8, directory| {
+        let assignment = DirectoryAssignment { topic_id, partition: 0, directory };
+        world.run(|image| {
+            assign_replicas_to_dirs::decide(image, &TestRules, BrokerId(id.into()), &[assignment])
+        });
+    };
+    (1..=3).for_each(|id| report(&mut world, id, storage::log_manager::INCOMPLETE_DIR));
+    for id in [3, 1, 2] {
+        assert_eq!(state(&world), (None, vec![]));
+        report(&mut world, id, Uuid([id; 16]));
+        world.elect_automatically(&[(1, 0, 75), (2, 0, 81), (3, 0, 75)]);
+    }
+    assert_eq!(state(&world), (Some(2), vec![2]));
+}
+
 /// Returns a cluster in which broker 1 was undeleted while topic `kept`, on brokers 1 and 2, was deleted, and that topic's id.
 fn restored_while_deleted() -> (World, Uuid) {
     let mut world = World::of("kept", &[1, 2]);

@@ -12,9 +12,10 @@ use std::io;
 use std::sync::Arc;
 
 use model::{Offset, Uuid};
+use storage::checkpoint::store_text;
 use storage::log_manager::RESTORED;
 
-use super::NodeOptions;
+use super::{NodeOptions, lost_log};
 use crate::raft::adopted::write_voter_directory;
 use crate::raft::last_state::LastState;
 use crate::raft::log_store::{LogStore, LogStoreOptions, METADATA_LOG_DIR};
@@ -41,8 +42,14 @@ pub(super) fn open(options: &mut NodeOptions, files: &SnapshotFiles) -> io::Resu
             (Arc::clone(&options.fs), options.dir.clone(), options.snapshots.log_config());
         let log = LogStore::open(LogStoreOptions { fs, dir, clock: options.clock, config })?;
         let start = load(options, &log, files).inspect_err(|_| drop(log.close()))?;
+        if let Err(error) = lost_log::mark(options) {
+            tracing::warn!(%error, "failed to record that the directory has a metadata log; the next start tries again");
+        }
         Ok::<_, io::Error>((log, start))
     };
+    if lost_log::is_lost(options)? {
+        options.directory_id = start_without_log(options)?;
+    }
     match attempt(options) {
         Err(error)
             if error.kind() == io::ErrorKind::InvalidData
@@ -135,6 +142,21 @@ fn start_over(options: &NodeOptions, error: &io::Error) -> io::Result<Uuid> {
         fs.rename(&dir.join(name), &dir.join(format!("{name}{STRAY_SUFFIX}")))?;
         fs.sync_dir(&dir)?;
     }
+    Ok(directory_id)
+}
+
+/// Like [`start_over`], for a node that has nothing left to set aside.
+fn start_without_log(options: &NodeOptions) -> io::Result<Uuid> {
+    let (fs, dir) = (&*options.fs, options.dir.join(METADATA_LOG_DIR));
+    fs.create_dir_all(&dir)?;
+    // For `has_started_over`.
+    store_text(fs, &dir.join(format!("{QUORUM_STATE}{STRAY_SUFFIX}")), "").map_err(io::Error::other)?;
+    let directory_id = replace_identity(options)?;
+    tracing::warn!(
+        %directory_id,
+        "the metadata log is missing. This controller fetches it from the quorum under a new directory id, and does not vote until it \
+         has replaced its former self as a voter"
+    );
     Ok(directory_id)
 }
 

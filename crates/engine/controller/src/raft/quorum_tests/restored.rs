@@ -100,3 +100,33 @@ async fn copies_of_all_voters_continue_from_the_longest_log() {
         }
     }
 }
+
+#[tokio::test]
+async fn a_voter_without_its_log_does_not_vote_as_its_former_self() {
+    let world = World::default();
+    let (nodes, disks) = static_three(&world).await;
+    stop(&world, &nodes[2]).await;
+    let written = commit_everywhere(&world).await;
+    for node in &nodes[..2] {
+        stop(&world, node).await;
+    }
+    disks[1].remove_dir_all(Path::new("/data/__cluster_metadata-0")).unwrap();
+    let emptied = start_static(&world, (2, 2), &[1, 2, 3], &disks[1]).await;
+    assert_ne!(emptied.key(), nodes[1].key());
+    start_static(&world, (3, 3), &[1, 2, 3], &disks[2]).await;
+    start_static(&world, (1, 1), &[1, 2, 3], &disks[0]).await;
+    assert!(commit_everywhere(&world).await > written);
+}
+
+#[tokio::test]
+async fn the_only_voter_does_not_replace_a_lost_log_with_an_empty_cluster() {
+    let (world, used) = (World::default(), disk());
+    let alone = |disk: &SimFs| options(&world, &voter(1, 1, 1), QuorumOrigin::Alone, disk);
+    stop(&world, &run(&world, alone(&used)).await).await;
+    used.remove_dir_all(Path::new("/data/__cluster_metadata-0")).unwrap();
+    for options in [alone(&used), NodeOptions { has_partitions: true, ..alone(&disk()) }] {
+        let published = Arc::new(Published::new(MetadataImage::new(CLUSTER), Arc::new(NoopPublisher)));
+        let error = RaftNode::start(options, published).await.err().unwrap().to_string();
+        assert!(error.contains("/data/__cluster_metadata-0 is missing"), "{error}");
+    }
+}
