@@ -30,7 +30,8 @@ pub(super) enum Source {
 /// The reason that a source returned no batches.
 #[derive(Clone, Copy, Debug)]
 enum Miss {
-    NoCopy,
+    /// The source has no copy, nor one of any later offset before this one.
+    NoCopy(Offset),
     /// The source may have a copy.
     Unreachable,
 }
@@ -63,16 +64,40 @@ impl CopyFinder {
                 Err(RepairError::CompactedDifferently) if !has_skipped.get() && outcome == state::NO_COPY => {
                     outcome = state::COMPACTED_DIFFERENTLY;
                 }
+                // An in-sync replica has the right history, so this log's epochs or batch boundaries are wrong. It is copied again too.
+                Err(RepairError::Diverged(_))
+                    if outcome == state::NO_COPY
+                        && self.others_in_sync(log).into_iter().any(|id| source == Source::Replica(id)) =>
+                {
+                    outcome = state::COMPACTED_DIFFERENTLY;
+                }
                 Err(_) => {}
             }
         }
         Err(outcome)
     }
 
+    /// Returns the end of the damaged offsets from `from` on that every source has declared missing too, if there are any.
+    pub(super) fn lost_everywhere(&self, log: &ManagedLog, damage: &Damage, from: Offset) -> Option<Offset> {
+        let end = self.sources(log, damage)?.into_iter().try_fold(damage.to, |end, source| {
+            match self.read(log, source, from) {
+                Err(Miss::NoCopy(next)) => Some(end.min(next)),
+                _ => None,
+            }
+        });
+        end.filter(|end| *end > from)
+    }
+
+    /// Returns the other members of the ISR.
+    pub(super) fn others_in_sync(&self, log: &ManagedLog) -> Vec<BrokerId> {
+        let image = self.node.image();
+        let partition =
+            image.topic_by_id(log.topic_id()).and_then(|topic| topic.partition(log.partition().partition));
+        partition.iter().flat_map(|it| &it.isr).copied().filter(|id| *id != self.node.node_id).collect()
+    }
+
     /// Returns an in-sync replica that can supply every committed record, so that this log may be discarded. Reads all of them.
     pub(super) fn complete_replica(&self, log: &ManagedLog) -> Option<BrokerId> {
-        let image = self.node.image();
-        let partition = image.topic_by_id(log.topic_id())?.partition(log.partition().partition)?;
         let (start, end) = (log.lock().ok()?.log_start_offset(), log.high_watermark());
         let is_complete = |id: &BrokerId| {
             let mut next = start;
@@ -88,7 +113,7 @@ impl CopyFinder {
             }
             true
         };
-        partition.isr.iter().copied().filter(|id| *id != self.node.node_id).find(is_complete)
+        self.others_in_sync(log).into_iter().find(is_complete)
     }
 
     pub(super) fn copies<'a>(&'a self, log: &'a ManagedLog, source: Source) -> Copies<'a> {
@@ -127,9 +152,12 @@ impl CopyFinder {
         request.unknown_tags.mark(tags::COPY);
         let response = client.send(FETCH_VERSION, &request).await.map_err(|_| Miss::Unreachable)?;
         let data = response.responses.into_iter().flat_map(|topic| topic.partitions).next();
-        match data.map(|data| (ErrorCode::from_code(data.error_code), data.records)) {
-            Some((ErrorCode::None, Records::Bytes(batches))) if !batches.is_empty() => Ok(batches),
-            Some((ErrorCode::CorruptMessage | ErrorCode::OffsetOutOfRange, _)) => Err(Miss::NoCopy),
+        let data = data.ok_or(Miss::Unreachable)?;
+        match (ErrorCode::from_code(data.error_code), data.records) {
+            (ErrorCode::None, Records::Bytes(batches)) if !batches.is_empty() => Ok(batches),
+            (ErrorCode::CorruptMessage | ErrorCode::OffsetOutOfRange, _) => {
+                Err(Miss::NoCopy(Offset(data.log_start_offset)))
+            }
             _ => Err(Miss::Unreachable),
         }
     }
@@ -149,7 +177,7 @@ impl CopyFinder {
                 }
                 Ok(None) => tokio::time::sleep(REMOTE_POLL_INTERVAL).await,
                 Err(PartitionError::NoRemoteStorage) => return Err(Miss::Unreachable),
-                Err(_) => return Err(Miss::NoCopy),
+                Err(_) => return Err(Miss::NoCopy(Offset::NONE)),
             }
         }
     }

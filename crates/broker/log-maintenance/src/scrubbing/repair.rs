@@ -8,7 +8,7 @@ use node::{Node, clock};
 use parking_lot::Mutex;
 use protocol::damaged_records::{DamagedRange, state};
 use storage::scrub::{RepairError, Scrubber, repair};
-use storage::{Damage, ManagedLog};
+use storage::{Damage, ManagedLog, MissingRecords};
 use timebase::Monotonic;
 
 use super::copies::{CopyFinder, Source, wait_for};
@@ -120,6 +120,10 @@ impl Repairer {
             return states(state::REPAIRING, Some(state::REPAIRING));
         }
         let Some(first) = damage.first().filter(|_| found.iter().zip(may_skip).all(is_resolved)) else {
+            let without_copy = damage.iter().zip(&found).find(|(_, found)| **found == Err(state::NO_COPY));
+            if without_copy.is_some_and(|(damage, _)| self.resolve_without_copy(log, damage)) {
+                return states(state::REPAIRING, Some(state::REPAIRING));
+            }
             return states(state::REPAIRING, None);
         };
         if let Some(&Ok(Source::Replica(id))) = found.first()
@@ -148,6 +152,34 @@ impl Repairer {
         }
     }
 
+    /// Handles the damage without a copy that needs no operator. Returns whether the damage is about to go or shrink.
+    fn resolve_without_copy(&self, log: &ManagedLog, damage: &Damage) -> bool {
+        // The followers cannot fetch past uncommitted damage. If one of them leads, it is truncated.
+        if damage.to > log.high_watermark()
+            && let Some(successor) = self.finder.others_in_sync(log).first()
+        {
+            return self.hand_over(log, *successor);
+        }
+        self.drop_lost_beginning(log, damage).is_some()
+    }
+
+    /// Raises the log start offset past the oldest records if their files are gone and no replica has them, as Kafka does. Operators remove
+    /// them to free space. Only the leader can; the followers learn the offset from it.
+    fn drop_lost_beginning(&self, log: &ManagedLog, damage: &Damage) -> Option<()> {
+        // Remote storage may have the records even if it cannot be asked yet.
+        let from = log.lock().ok().filter(|log| log.config().tiered.is_none())?.earliest_offset();
+        if !damage.is_missing || damage.from > from {
+            return None;
+        }
+        let to = self.finder.lost_everywhere(log, damage, from)?;
+        let partition =
+            self.node.replicas.topic_by_id(log.topic_id())?.partition(log.partition().partition)?;
+        partition.delete_records(Some(to), clock::now()).ok()?;
+        tracing::warn!(partition = %log.partition(), %from, %to, "log is missing records at its beginning that no replica can supply; raised the log start offset");
+        self.node.log_manager.note_missing_records(log.partition(), MissingRecords { from, to });
+        Some(())
+    }
+
     /// Has the whole log replaced by the leader's, if another replica is complete. Returns whether that is under way.
     fn copy_again(&self, log: &ManagedLog) -> bool {
         if log.is_condemned() {
@@ -159,12 +191,15 @@ impl Repairer {
         true
     }
 
-    /// Lets `successor` serve the readers during the repair, if this broker leads. The repair does not depend on it.
-    fn hand_over(&self, log: &ManagedLog, successor: BrokerId) {
+    /// Lets `successor` serve the readers during the repair, if this broker leads. Returns whether it did; the repair does not depend on it.
+    fn hand_over(&self, log: &ManagedLog, successor: BrokerId) -> bool {
         let partition = (log.topic_id(), log.partition().partition);
-        if wait_for(&self.node, membership::hand_over(&self.node, partition, successor)) == Some(true) {
+        let is_done =
+            wait_for(&self.node, membership::hand_over(&self.node, partition, successor)) == Some(true);
+        if is_done {
             tracing::info!(partition = %log.partition(), %successor, "handed over leadership to a replica with intact records");
         }
+        is_done
     }
 }
 
