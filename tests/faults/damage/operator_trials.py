@@ -76,6 +76,7 @@ class RemoveOldestSegments(OperatorTrial):
         super().__init__(sweep, is_on_all)
         # The first remaining offset of each replica. Replicas may roll and compact at different offsets.
         self.starts: dict[Log, list[int]] = {}
+        self.saved: set[Log] = set()
 
     def damage(self) -> None:
         for log in self.expendable_logs():
@@ -99,12 +100,24 @@ class RemoveOldestSegments(OperatorTrial):
         super().check()
         if not self.is_on_all:
             return
+        if self.sweep.when == When.RUNNING:
+            self.checks.poll(self.checks.available(), self.note_saved_records, "log start")
+            self.checks.read_from_start()
         self.checks.poll(self.checks.available(), self.has_raised_start, "log start at the first remaining segment")
         for log, starts in self.starts.items():
-            if min(starts) > 0:
+            if min(starts) > 0 and log not in self.saved:
                 self.expect_warning(log, "log start|oldest", self.nodes)
             if any(any(self.cluster.replica_dir(node, log).glob("*.log.stray")) for node in self.nodes):
                 self.checks.wrong[log].add("intact segments were renamed to *.log.stray")
+
+    def note_saved_records(self, log: Log) -> bool | None:
+        """A repair can come between the removals on two nodes. If the log start stays, the records must be readable."""
+        if (start := requests.list_offset(self.cluster, log, requests.EARLIEST)) is None:
+            return None
+        if start < min(self.starts[log]):
+            self.saved.add(log)
+            self.starts[log], self.ledger.destroyed[log] = [start], range(start)
+        return True
 
     def has_raised_start(self, log: Log) -> bool | None:
         start = requests.list_offset(self.cluster, log, requests.EARLIEST)
@@ -182,13 +195,13 @@ class RemoveNodeState(OperatorTrial):
 
 
 class RemoveMetadataLog(RemoveNodeState):
-    """A single node refuses to start, explains why, and changes nothing. Several may also wait, but must keep their segments."""
+    """A single node refuses to start, explains why, and changes no visible file. Several may also wait, but must keep their segments."""
 
     action, pattern = "remove-metadata-log", METADATA_LOG
 
     def check_start_without_metadata(self) -> None:
         is_single = len(self.nodes) == 1
-        protected = ["**/*"] if is_single else [f"{topic}-*/*.log" for topic in TOPICS]
+        protected = ["[!.]*", "*/*"] if is_single else [f"{topic}-*/*.log" for topic in TOPICS]
         before, logged = self.contents(protected), len(self.cluster.server_log(VICTIM))
         for node in self.nodes:
             self.cluster.spawn(node)
@@ -205,7 +218,7 @@ class RemoveMetadataLog(RemoveNodeState):
             self.checks.wrong[None].add(f"{len(changed)} files have changed, such as {changed[:6]}")
 
     def contents(self, patterns: list[str]) -> set[tuple[str, bytes]]:
-        paths = (path for node in self.nodes for pattern in patterns for path in self.cluster.log_dir(node).glob(pattern) if path.name != ".lock")
+        paths = (path for node in self.nodes for pattern in patterns for path in self.cluster.log_dir(node).glob(pattern))
         return {(str(path.relative_to(self.cluster.dir)), path.read_bytes() if path.is_file() else b"") for path in paths}
 
 

@@ -208,6 +208,7 @@ impl Log {
         now: Millis,
     ) -> Result<(Self, RecoveryReport), StorageError> {
         let location = Arc::new(location);
+        let own_tails: Vec<_> = journaled.iter().filter(|tail| tail.topic_id == topic_id).collect();
         let Loaded {
             log_start_offset,
             log_end_offset,
@@ -218,7 +219,7 @@ impl Log {
             producers,
             files,
             report,
-        } = load(&location, &config, facts, now)?;
+        } = load(&location, &config, facts, &own_tails, now)?;
         let checkpointed_start = facts.log_start_offset.unwrap_or(Offset(0));
         let tiered = config.tiered.map(|_| Tiered::beginning_at(checkpointed_start));
         let mut log = Self {

@@ -32,6 +32,7 @@ use model::{Millis, Offset};
 use crate::epoch_cache::LeaderEpochCache;
 use crate::error::StorageError;
 use crate::fs::File;
+use crate::journal::JournaledTail;
 use crate::location::LogLocation;
 use crate::pending_gaps::PendingGaps;
 use crate::producer_state::ProducerState;
@@ -114,6 +115,7 @@ pub(crate) fn load(
     location: &Arc<LogLocation>,
     config: &LogConfig,
     mut facts: Facts,
+    journaled: &[&JournaledTail],
     now: Millis,
 ) -> Result<Loaded, StorageError> {
     let list = || {
@@ -128,14 +130,14 @@ pub(crate) fn load(
         facts.stop = Stop::MachineDied;
     }
     let plan = Plan::of(&facts, config, None);
-    let attempt = Recovery::new(location, config, plan, now).run(&files, segments);
+    let attempt = Recovery::new(location, config, plan, journaled, now).run(&files, segments);
     let mut loaded = match find_anomaly(&plan, &attempt) {
         None => attempt?,
         Some(anomaly) => {
             drop(attempt);
             let (files, segments) = list()?;
             let second = Plan::of(&facts, config, Some(anomaly));
-            let mut loaded = Recovery::new(location, config, second, now).run(&files, segments)?;
+            let mut loaded = Recovery::new(location, config, second, journaled, now).run(&files, segments)?;
             loaded.report.had_damaged_index = loaded.blames_indexes(&plan, anomaly, config);
             loaded
         }
@@ -213,6 +215,8 @@ struct Recovery<'a> {
     location: &'a Arc<LogLocation>,
     config: &'a LogConfig,
     plan: Plan,
+    /// The log's tails in the flush journal, in write order.
+    journaled: &'a [&'a JournaledTail],
     now: Millis,
     report: RecoveryReport,
     /// The leader epochs in the checkpoint file.
@@ -227,10 +231,28 @@ struct Recovery<'a> {
 }
 
 impl<'a> Recovery<'a> {
-    fn new(location: &'a Arc<LogLocation>, config: &'a LogConfig, plan: Plan, now: Millis) -> Self {
+    fn new(
+        location: &'a Arc<LogLocation>,
+        config: &'a LogConfig,
+        plan: Plan,
+        journaled: &'a [&'a JournaledTail],
+        now: Millis,
+    ) -> Self {
         let (report, stored_epochs, gaps, walked, scanned) = Default::default();
         let rewritten_from = Offset(i64::MAX);
-        Self { location, config, plan, now, report, stored_epochs, gaps, walked, scanned, rewritten_from }
+        Self {
+            location,
+            config,
+            plan,
+            journaled,
+            now,
+            report,
+            stored_epochs,
+            gaps,
+            walked,
+            scanned,
+            rewritten_from,
+        }
     }
 
     fn run(mut self, files: &Files, mut segments: Vec<Segment>) -> Result<Loaded, StorageError> {

@@ -265,6 +265,13 @@ impl Partition {
         read.verified()
     }
 
+    /// See [`ManagedLog::check_files`]. A log that is not open finds its removed files when it opens.
+    #[must_use]
+    pub fn check_files(&self) -> bool {
+        let log = self.lock().open.as_ref().map(|open| Arc::clone(&open.log));
+        log.is_none_or(|log| log.check_files())
+    }
+
     /// If this broker leads and another replica that satisfies `is_near` has `offset`, returns that preferred
     /// read replica without records.
     #[must_use]

@@ -404,7 +404,8 @@ impl ManagedLog {
     }
 
     /// Returns whether every segment has its file, and has the others examined. Costs one `stat` unless the directory has changed.
-    fn check_files(&self) -> bool {
+    /// Blocks on disk I/O.
+    pub fn check_files(&self) -> bool {
         let (fs, dir) = (self.dir.fs(), self.dir.path().join(super::dir_name(&self.partition)));
         let modified = fs.modified(&dir).ok().map(|time| time.0);
         if modified == Some(self.listed_at.load(Ordering::Relaxed)) {

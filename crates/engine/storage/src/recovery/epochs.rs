@@ -1,10 +1,11 @@
 //! Restores a log's leader epochs, from their checkpoint or from the batches.
 
-use std::io;
+use std::io::{self, IoSlice};
 use std::sync::Arc;
 
-use model::{BatchHeader, LeaderEpoch, Offset};
+use model::{BatchHeader, Batches, LeaderEpoch, Offset};
 
+use super::Recovery;
 use crate::checkpoint::{TextFileError, load_text};
 use crate::epoch_cache::{LEADER_EPOCH_CHECKPOINT, LeaderEpochCache, replace_checkpoint};
 use crate::error::StorageError;
@@ -12,6 +13,37 @@ use crate::fault::Fault;
 use crate::fs::{File, Open, remove_if_exists};
 use crate::location::LogLocation;
 use crate::segment::Segment;
+
+/// The position of the leader epoch in a batch.
+const EPOCH_AT: u64 = 12;
+
+impl Recovery<'_> {
+    /// Returns the leader epoch of the batch that follows those of `segment`. Corrects it in the file if both the checkpoint and the journal's
+    /// copy of the batch have another. Otherwise a flipped bit would begin a new epoch, which the journal's later batches do not continue.
+    pub(super) fn restore_epoch(
+        &self,
+        segment: &Segment,
+        header: &BatchHeader,
+    ) -> Result<LeaderEpoch, StorageError> {
+        let (own, offset) = (header.partition_leader_epoch, header.base_offset);
+        if offset < self.plan.synced_below() || self.stored_epochs.epoch_for_offset(offset) == Some(own) {
+            return Ok(own);
+        }
+        // An earlier tail with this offset was truncated.
+        let Some(tail) = self.journaled.iter().rfind(|tail| tail.from <= offset) else { return Ok(own) };
+        let mut copies = Batches::new(&tail.batches).map_while(Result::ok);
+        let copy = copies.find(|(it, _)| (it.base_offset, it.crc) == (offset, header.crc));
+        let epoch = copy.map_or(own, |(it, _)| it.partition_leader_epoch);
+        if epoch != own {
+            let path = segment.path();
+            tracing::warn!(path = %path.display(), %offset, "restored a damaged leader epoch from the flush journal; check the disk");
+            let written =
+                segment.file()?.write_at(&[IoSlice::new(&epoch.0.to_be_bytes())], segment.size + EPOCH_AT);
+            written.map_err(|error| StorageError::io(&path, error))?;
+        }
+        Ok(epoch)
+    }
+}
 
 /// Loads the epoch checkpoint. A malformed one counts as missing, since the epochs can be rebuilt from the
 /// batches.

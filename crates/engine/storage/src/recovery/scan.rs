@@ -103,7 +103,12 @@ impl Recovery<'_> {
         };
         // The end offset of the previous batch, if it was read.
         let mut before = (position == 0).then_some(end);
-        while let Some(header) = check.next(segment.size)? {
+        let mut epoch = LeaderEpoch::NONE;
+        while let Some(mut header) = check.next(segment.size)? {
+            if header.partition_leader_epoch != epoch {
+                epoch = self.restore_epoch(segment, &header)?;
+                (header.partition_leader_epoch, check.epoch) = (epoch, epoch);
+            }
             if let Some(before) = before.filter(|_| self.plan.method == Method::VerifyTail) {
                 PendingGaps::add(&mut self.gaps, before.max(self.plan.synced_below()), &header);
             }
@@ -111,11 +116,7 @@ impl Recovery<'_> {
             if let Some(epochs) = epochs.as_deref_mut() {
                 if epochs.latest() < Some(header.partition_leader_epoch) && self.is_in_digest(&header) {
                     let reason = "the checkpoint lacks the batch's leader epoch".to_owned();
-                    return Err(StorageError::Corrupt {
-                        path: segment.path(),
-                        position: segment.size,
-                        reason,
-                    });
+                    return Err(segment.corrupt(segment.size, reason));
                 }
                 note_batch(epochs, &self.stored_epochs, end, &header);
             }

@@ -68,7 +68,7 @@ impl Segment {
         checked.map_err(|error| self.corrupt(position, error.to_string()))
     }
 
-    fn corrupt(&self, position: u64, reason: String) -> StorageError {
+    pub(crate) fn corrupt(&self, position: u64, reason: String) -> StorageError {
         StorageError::Corrupt { path: self.path(), position, reason }
     }
 }

@@ -53,6 +53,10 @@ pub(super) fn handle(context: Context, request: &FetchRequest) -> Reply {
 
 /// Returns the batches, or an error with the next offset that this replica may have.
 fn read(partition: &Partition, offset: Offset, max_bytes: usize) -> Result<Bytes, (ErrorCode, Offset)> {
+    // If the oldest segments were removed on all nodes, copying back those that happen to be open would leave holes between them.
+    if !partition.check_files() {
+        return Err((ErrorCode::KafkaStorageError, Offset::NONE));
+    }
     let request =
         ReadRequest { isolation: FetchIsolation::HighWatermark, ..ReadRequest::by_leader(offset, max_bytes) };
     let read = partition.read_replica(request, clock::now()).map_err(|error| match error {

@@ -62,3 +62,23 @@ fn a_flipped_epoch_in_the_last_batch_does_not_become_the_logs_epoch() {
         (Some(LeaderEpoch(4)), END, 1)
     );
 }
+
+#[test]
+fn a_flipped_epoch_in_an_unsynced_batch_does_not_hide_the_journal() {
+    let case = Case::new(false);
+    let [disk, _] = case.disks();
+    let (intact, _) = case.recover(&disk.only_synced()).unwrap();
+    // Of the three batches in the journal, the first has reached its segment too.
+    let path =
+        files(&disk).into_iter().filter(|it| it.extension().is_some_and(|it| it == "log")).max().unwrap();
+    let base = parse_file_name(path.file_name().unwrap().to_str().unwrap()).unwrap().0.0 as usize;
+    let (position, mut batch) = (case.batches[base..57].concat().len(), case.batches[57].to_vec());
+    batch[15] ^= 1;
+    disk.open(&path, Open::Write)
+        .unwrap()
+        .write_at(&[std::io::IoSlice::new(&batch)], position as u64)
+        .unwrap();
+    disk.sync_all();
+    let (_, logs, log) = opened(&case, &disk);
+    assert!(case.serve(&logs, &log).unwrap().0 == intact);
+}
