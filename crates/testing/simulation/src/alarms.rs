@@ -13,6 +13,7 @@ use virtual_os::{Machine, Process, elapsed};
 pub(crate) const LOSSY_TOPIC: &str = "lossy";
 const TRUNCATED: &str = "truncated committed records";
 const UNSUPPLIED: &str = "that no replica can supply";
+const LOST_BEGINNING: &str = "missing records at its beginning";
 
 /// Parts of the messages that no fault within the guarantees may cause.
 const NEVER: [&str; 6] = [
@@ -24,8 +25,13 @@ const NEVER: [&str; 6] = [
     "remote segment metadata was",
 ];
 /// Warnings that, like any error, only a bad disk may cause.
-const DAMAGE: [&str; 4] =
-    ["log is corrupt", "log is missing records", "lacks committed entries", "corrupt metadata snapshot"];
+const DAMAGE: [&str; 5] = [
+    "the metadata log is missing",
+    "was emptied",
+    "log is missing records",
+    "lacks committed entries",
+    "corrupt metadata snapshot",
+];
 
 /// A broker that missed a deletion cannot tell whether its replica ever had a record.
 pub(crate) const UNCERTAIN: &str = "its files are no longer on this broker";
@@ -36,7 +42,7 @@ const REFUSED_CHANGE: [&str; 2] =
     ["already undergoing a configuration change", "step error: has to forward request"];
 /// openraft logs an error when a query is cancelled, which only a stop may do.
 const CANCELLED_QUERY: &str = "to-Raft tx send error";
-/// A copied log cannot tell a gap that compaction left from a missing file, so it refetches what follows.
+/// A copied log can be shorter than its checkpoint.
 const REFETCHED: &str = "log is missing records; refetching them";
 
 /// Parts of the messages that each fault of a disk explains.
@@ -67,6 +73,8 @@ pub(crate) enum Cause {
     Lost,
     /// The disk is a complete copy.
     Copied,
+    /// The oldest segments were removed on all nodes.
+    OldestSegmentsRemoved,
 }
 
 struct Excuse {
@@ -131,6 +139,7 @@ impl Cause {
             Self::Errors => has(OF_DISK_ERRORS),
             Self::Damage(log) => log.as_ref().is_none_or(|log| names_log(line, log)),
             Self::Lost => has(OF_LOST_DISK),
+            Self::OldestSegmentsRemoved => has(&[LOST_BEGINNING]),
             Self::Copied => has(&[REFETCHED]),
         }
     }
@@ -168,6 +177,10 @@ pub(crate) fn check(level: Level, line: &str) {
         has(&[TRUNCATED])
             && (is_of(MIRRORED_TOPIC) || is_of("_schemas") && MIRRORS_SCHEMAS.load(Ordering::Relaxed))
             || has(&[TRUNCATED, UNSUPPLIED]) && is_of(LOSSY_TOPIC)
+            || has(&[LOST_BEGINNING])
+                && process.is_some_and(|it| {
+                    is_excused(it.machine(), elapsed(), |cause| *cause == Cause::OldestSegmentsRemoved)
+                })
     };
     let is_forbidden = has(&NEVER) && !is_accepted_loss();
     assert!(!is_damage && !is_forbidden, "no fault explains: {line}");

@@ -3,6 +3,7 @@
 mod damage;
 mod disks;
 mod network;
+pub(crate) mod operator;
 mod processes;
 
 use std::hash::RandomState;
@@ -99,7 +100,7 @@ pub(crate) async fn inject(world: &World) {
 
 /// Returns the faults that a feature has most to fear.
 fn typical_of(focus: Focus) -> Vec<Fault> {
-    use DiskFault::{Decay, RestoredBackup};
+    use DiskFault::{Decay, Removal, RestoredBackup};
     use Fault::{Disk, Network, Process, StoreErrors};
     use NetworkFault::{Isolation, StaleMetadata};
     use ProcessFault::{Churn, Rotation, StaggeredCrash, TimedPowerCutOfAll};
@@ -107,7 +108,7 @@ fn typical_of(focus: Focus) -> Vec<Fault> {
         Focus::Compaction => vec![Process(Churn), Process(Rotation)],
         Focus::Deletions => vec![Process(Churn), Process(Rotation), Network(Isolation)],
         Focus::LossyElections => vec![Process(Churn)],
-        Focus::Damage => vec![Disk(Decay), Disk(Decay), Process(Churn)],
+        Focus::Damage => vec![Disk(Decay), Disk(Decay), Disk(Removal), Disk(Removal), Process(Churn)],
         Focus::Metadata => vec![Process(Rotation)],
         Focus::ReusedName => vec![Network(StaleMetadata)],
         Focus::Undelete => vec![Process(Rotation), Disk(RestoredBackup), Disk(RestoredBackup)],

@@ -32,7 +32,7 @@ pub(crate) enum Focus {
     Tables,
     /// Nodes come to support a further feature level one by one, and the cluster's levels change.
     Upgrade,
-    /// A file of one node is damaged.
+    /// A file of one node is damaged, or an operator removes files.
     Damage,
 }
 
@@ -52,7 +52,7 @@ const SMALL: &[Layout] = &[SINGLE, THREE, THREE_AND_CONTROLLER];
 const ANY: &[Layout] = &[THREE, THREE, THREE, FOUR, THREE_AND_CONTROLLER, FIVE];
 
 /// Consecutive seeds take these in turn, so that even a short search covers all.
-const ROTA: [(Focus, &[Layout]); 34] = [
+const ROTA: [(Focus, &[Layout]); 35] = [
     (Mixed, ANY),
     (Availability, &[THREE, THREE, THREE_AND_CONTROLLER, FOUR]),
     (Compaction, &[THREE_AND_CONTROLLER, FOUR_AND_CONTROLLER]),
@@ -87,6 +87,7 @@ const ROTA: [(Focus, &[Layout]); 34] = [
     (Upgrade, ANY),
     (Metadata, &[THREE]),
     (Damage, &[THREE, THREE_AND_CONTROLLER, FOUR]),
+    (Damage, &[THREE]),
 ];
 
 impl Focus {

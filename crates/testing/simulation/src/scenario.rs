@@ -72,6 +72,8 @@ async fn play(world: Rc<World>) {
     convergence::resources(&world).await;
     if matches!(world.plan.focus, Focus::Tables | Focus::Tiering) {
         step("the restore", Box::pin(restore::check(&world))).await;
+    } else if world.plan.focus == Focus::Damage {
+        step("the removal on all nodes", Box::pin(faults::operator::act_on_all(&world))).await;
     }
 }
 

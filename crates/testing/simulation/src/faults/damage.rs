@@ -40,7 +40,14 @@ pub(super) async fn inflict(world: &World, node: &Node) {
     if damaged.is_none() {
         damaged = if one_in(4) { damage_batch(world, node) } else { damage_any_file(world, node).await };
     }
-    if damaged.is_some() && world.plan.focus == Focus::Damage {
+    if damaged.is_some() {
+        expose(world, node).await;
+    }
+}
+
+/// Lets a damaged broker lead, in the runs that are about damage.
+pub(super) async fn expose(world: &World, node: &Node) {
+    if world.plan.focus == Focus::Damage {
         drop(timeout(LEAD_WAIT_MAX, make_leader(world, node)).await);
     }
 }
@@ -80,7 +87,7 @@ pub(super) fn kind_of(path: &Path) -> String {
     name.rsplit(|it: char| it.is_ascii_digit()).next().unwrap_or_default().to_owned()
 }
 
-fn claim(world: &World, node: &Node, log: Option<String>) -> Option<()> {
+pub(super) fn claim(world: &World, node: &Node, log: Option<String>) -> Option<()> {
     world.claim_disk_loss().then(|| {
         alarms::expect(node.machine, Cause::Damage(log));
         world.has_damaged_file.set(true);
@@ -128,12 +135,8 @@ fn any_batch(disk: &Disk, path: &Path, end: Offset) -> Option<(usize, usize)> {
     shuffled(places.collect()).pop()
 }
 
-/// Harms a file while the node is down. Each kind of file of each topic is equally likely.
-async fn damage_any_file(world: &World, node: &Node) -> Option<()> {
-    // Its metadata has no other copy.
-    if world.plan.controllers == [node.id] || world.plan.quorum == Quorum::Changing {
-        return None;
-    }
+/// Stops a node gracefully, kills it, or cuts its power.
+pub(super) async fn stop(node: &Node) {
     if one_in(3) {
         node.request_stop();
         drop(
@@ -147,6 +150,15 @@ async fn damage_any_file(world: &World, node: &Node) -> Option<()> {
         );
     }
     pick(&[Node::kill, Node::cut_power])(node);
+}
+
+/// Harms a file while the node is down. Each kind of file of each topic is equally likely.
+async fn damage_any_file(world: &World, node: &Node) -> Option<()> {
+    // Its metadata has no other copy.
+    if world.plan.controllers == [node.id] || world.plan.quorum == Quorum::Changing {
+        return None;
+    }
+    stop(node).await;
     let disk = node.disk.borrow();
     let is_file =
         |path: &PathBuf| disk.fs.read_dir(path).is_err() && disk.fs.file_len(path).is_ok_and(|len| len > 0);

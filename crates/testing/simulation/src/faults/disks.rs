@@ -9,7 +9,7 @@ use storage::fs::Fs as _;
 use tokio::time::sleep;
 use tracing::info;
 
-use super::damage;
+use super::{damage, operator};
 use crate::alarms::{self, Cause};
 use crate::disk::Disk;
 use crate::nodes::Node;
@@ -27,6 +27,8 @@ pub(crate) enum DiskFault {
     Unreadable,
     /// A file is damaged.
     Decay,
+    /// An operator removes files.
+    Removal,
     Replaced,
     RestoredBackup,
 }
@@ -34,8 +36,8 @@ pub(crate) enum DiskFault {
 use DiskFault::*;
 
 impl DiskFault {
-    pub(super) const ALL: [Self; 8] =
-        [Slow, Hung, Full, Failing, Unreadable, Decay, Replaced, RestoredBackup];
+    pub(super) const ALL: [Self; 9] =
+        [Slow, Hung, Full, Failing, Unreadable, Decay, Removal, Replaced, RestoredBackup];
 
     pub(super) async fn strike(self, world: &World, node: &Node, duration: Duration) {
         if self == Unreadable && !one_in(3) {
@@ -53,6 +55,7 @@ impl DiskFault {
             Slow => disk.set_sync_time(millis(50..=1_000)),
             Hung => disk.set_hung(Some(if one_in(3) { "/" } else { pick(&world.plan.log_dirs) })),
             Decay => damage::inflict(world, node).await,
+            Removal => _ = operator::act_on(world, node).await,
             Full => disk.fs.set_capacity(Some(disk.fs.used_bytes() + rand::random_range(0..20_000))),
             Failing if one_in(2) => disk.fs.fail_sync(rand::random_range(0..20), Errno::IO),
             Failing => disk.fs.fail_operation(rand::random_range(0..100), Errno::IO),
@@ -77,7 +80,7 @@ impl DiskFault {
             Failing | Unreadable => node.kill(),
             // Time for a node that is about to exit.
             Full => sleep(Duration::from_secs(3)).await,
-            Slow | Hung | Decay => {}
+            Slow | Hung | Decay | Removal => {}
         }
         node.reap();
         cause.iter().for_each(|cause| alarms::end(node.machine, cause));
