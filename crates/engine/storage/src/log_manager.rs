@@ -189,6 +189,8 @@ struct Entry {
     /// The result of the last retention scan of the log's files, while the log is not open.
     retention_scan: Mutex<Option<ClosedLogScan>>,
     redundancy: Mutex<Redundancy>,
+    /// The records that the log lacks while it awaits an unclean election. They are lost if it wins.
+    lacking: Mutex<Option<MissingRecords>>,
 }
 
 #[derive(Debug)]
@@ -443,7 +445,13 @@ impl LogManager {
 
 impl Entry {
     fn new(dir: Arc<LogDir>, state: State) -> Self {
-        Self { dir, state: Mutex::new(state), retention_scan: Mutex::new(None), redundancy: Mutex::default() }
+        Self {
+            dir,
+            state: Mutex::new(state),
+            retention_scan: Mutex::new(None),
+            redundancy: Mutex::default(),
+            lacking: Mutex::default(),
+        }
     }
 }
 

@@ -574,13 +574,15 @@ impl Segment {
 
     /// Deletes the index files, so that `add` can rebuild them.
     pub(crate) fn reset_indexes(&mut self) -> Result<(), StorageError> {
-        let removed = self.index.remove().and_then(|()| self.time_index.remove());
-        removed.and_then(|()| self.txn_index.remove()).map_err(|error| self.failed(error))?;
-        *self = Self {
-            slot: std::mem::take(&mut self.slot),
-            ..Self::new(&self.location, self.base_offset, self.created)
-        };
-        self.txn_index.mark_absent();
+        self.reset_search_indexes()?;
+        self.txn_index.remove().map_err(|error| self.failed(error))
+    }
+
+    /// Like [`Self::reset_indexes`], but keeps the transaction index.
+    pub(crate) fn reset_search_indexes(&mut self) -> Result<(), StorageError> {
+        self.index.remove().and_then(|()| self.time_index.remove()).map_err(|error| self.failed(error))?;
+        let old = std::mem::replace(self, Self::new(&self.location, self.base_offset, self.created));
+        (self.slot, self.txn_index) = (old.slot, old.txn_index);
         Ok(())
     }
 }

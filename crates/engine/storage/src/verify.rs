@@ -53,7 +53,16 @@ fn run(mut scan: Scan<'_>, visit: &mut dyn FnMut(&BatchHeader)) -> io::Result<Ve
         (scan.extent, scan.pace);
     let (mut position, mut next, mut epoch, mut found) = (positions.start, offsets.start, None, Vec::new());
     while position < positions.end && next < offsets.end && !pace.is_some_and(Pace::is_stopping) {
-        match scan.check(position, next, epoch)? {
+        let checked = match scan.check(position, next, epoch)? {
+            Ok(header)
+                if header.base_offset > next.max(contiguous_from)
+                    && !scan.is_confirmed(position, &header)? =>
+            {
+                Err(format!("base offset {}, expected {next}", header.base_offset))
+            }
+            checked => checked,
+        };
+        match checked {
             Ok(header) => {
                 visit(&header);
                 if header.base_offset > next.max(contiguous_from) {
@@ -154,6 +163,13 @@ impl<'a> Scan<'a> {
             }
             _ => Ok(header),
         })
+    }
+
+    /// Returns whether the batch at `position` ends where the next one begins, or the extent ends. Otherwise its offset may be wrong.
+    fn is_confirmed(&mut self, position: u64, header: &BatchHeader) -> io::Result<bool> {
+        let end = header.next_offset();
+        Ok(end == self.extent.offsets.end
+            || self.header(position + header.size() as u64, end)?.is_ok_and(|it| it.base_offset == end))
     }
 
     /// Returns the header at `position` if it can belong to a batch from offset `next` on.

@@ -123,7 +123,13 @@ impl Partition {
             log.delete_records_before(start).map_err(|error| failed(&open.log, error))?;
         }
         if !records.is_empty() {
-            log.append_as_follower(records, now).map_err(|error| failed(&open.log, error))?;
+            let first_epoch =
+                BatchHeader::parse(&records).map_or(leader_epoch, |it| it.partition_leader_epoch);
+            if let Err(error) = log.append_as_follower(records, now) {
+                drop(log);
+                run_blocking(|| self.drop_epochs_after(open, first_epoch, is_electable))?;
+                return Err(failed(&open.log, error));
+            }
         }
         let end = log.log_end_offset();
         self.counters.missing.store((leader.high_watermark.0 - end.0).max(0), Ordering::Relaxed);
@@ -285,14 +291,24 @@ impl Partition {
         let mut state = self.following(leader_epoch, now)?;
         let is_electable = self.is_electable(&state);
         let open = self.open_mut(&mut state)?;
+        if open.log.lock()?.log_end_offset() < log_start_offset {
+            return self.restart(open, log_start_offset, now);
+        }
+        self.drop_epochs_after(open, leader_epoch, is_electable)
+    }
+
+    /// Truncates the records of later epochs than `leader_epoch`, which the leader has at or after this log's end. No checksum covers an
+    /// epoch, so they are damaged. A replica that the cluster counts on first waits to be removed from the ISR.
+    fn drop_epochs_after(
+        &self,
+        open: &mut OpenPartition,
+        leader_epoch: LeaderEpoch,
+        is_electable: bool,
+    ) -> Result<(), PartitionError> {
         let log = open.log.lock()?;
         let (end, ahead) =
             (log.log_end_offset(), log.epochs().entries().iter().find(|it| it.epoch > leader_epoch).copied());
         drop(log);
-        if end < log_start_offset {
-            return self.restart(open, log_start_offset, now);
-        }
-        // The leader has confirmed its epoch, so a later one is damage. It is covered by no checksum.
         if let Some(ahead) = ahead.filter(|it| it.start_offset == end || !is_electable) {
             let damage = format!(
                 "{} has leader epoch {} from offset {}, but the leader has {leader_epoch}",
@@ -370,5 +386,43 @@ fn limit(open: &mut OpenPartition, end: Offset) {
         *high_watermark = (*high_watermark).min(end);
         *flush_requested_at = (*flush_requested_at).min(end);
         open.log.set_high_watermark(*high_watermark);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use metadata::PartitionImage;
+    use model::{BatchBuilder, TopicPartition};
+    use storage::log::LogConfig;
+    use storage::sim_fs::SimFs;
+
+    use super::*;
+    use crate::testing::{NOW, TOPIC_ID, host, log_manager};
+
+    #[test]
+    fn a_follower_fetches_a_batch_again_whose_epoch_the_next_one_contradicts() {
+        let (me, leader, leader_epoch) = (BrokerId(1), BrokerId(2), LeaderEpoch(5));
+        for (isr, expected) in [(vec![leader], Offset(1)), (vec![leader, me], Offset(2))] {
+            let image = PartitionImage {
+                replicas: vec![me, leader],
+                isr,
+                leader: Some(leader),
+                leader_epoch,
+                ..Default::default()
+            };
+            let (id, config) = (TopicPartition::new("orders", 0), LogConfig::default());
+            let host = host(log_manager(&SimFs::new()), &config);
+            let partition = Partition::new(id, TOPIC_ID, host, Arc::new(image), Arc::new(config));
+            let append = |(offset, epoch)| {
+                let mut batch = BatchBuilder::new()
+                    .with_base_offset(Offset(offset))
+                    .with_leader_epoch(LeaderEpoch(epoch));
+                batch.push(NOW.0, None, Some(b"x"), &[]);
+                let offsets = LeaderOffsets { high_watermark: Offset(3), log_start_offset: Offset(0) };
+                partition.append_as_follower(leader_epoch, batch.build(), offsets, NOW).is_ok()
+            };
+            assert_eq!([(0, 4), (1, 5), (2, 4)].map(append), [true, true, false]);
+            assert_eq!(partition.fetch_position(leader_epoch, NOW).unwrap().offset, expected);
+        }
     }
 }

@@ -11,12 +11,14 @@ use model::{Millis, TopicPartition, Uuid};
 use super::log_dir::LogDir;
 use super::managed_log::ManagedLog;
 use super::{DELETE_SUFFIX, Entry, LogManager, LogManagerError, LogPlacement, STRAY_SUFFIX, State, dir_name};
+use crate::checkpoint::TextFileError;
 use crate::fault::Fault;
 use crate::fs::{Open, remove_if_exists, serving};
 use crate::location::{LOG_SUFFIX, parse_file_name};
 use crate::log::RecoveryReport;
 use crate::moved_dir::{UNFINISHED_SUFFIX, rename_dir, rename_or_remove};
 use crate::partition_metadata::{PARTITION_METADATA, load_topic_id};
+use crate::recovery::Redundancy;
 use crate::reserve::{User, with_share_of};
 
 pub(super) const FILE_NAME_BYTES_MAX: usize = 255;
@@ -164,6 +166,13 @@ impl LogManager {
                 dir.take_offline(&io::Error::other(error.to_string()));
             }
         });
+        // Nothing can tell whose they are, so they are quarantined once a leader can replace them.
+        let is_replaceable = |entry: &Arc<Entry>| *entry.redundancy.lock() == Redundancy::OutOfSync;
+        if matches!(found, Err(TextFileError::Malformed { .. }))
+            && self.logs.lock().get(partition).is_some_and(is_replaceable)
+        {
+            return Ok(false);
+        }
         Ok(found?.is_none_or(|found| found == topic_id))
     }
 

@@ -18,6 +18,13 @@ impl LogManager {
     pub fn set_redundancy(&self, partition: &TopicPartition, redundancy: Redundancy) {
         if let Some(entry) = self.logs.lock().get(partition) {
             *entry.redundancy.lock() = redundancy;
+            let lacking = entry.lacking.lock().take_if(|_| redundancy != Redundancy::Candidate);
+            if let Some(missing @ MissingRecords { from, to }) =
+                lacking.filter(|_| redundancy == Redundancy::OnlyReplica)
+            {
+                tracing::warn!(%partition, %from, %to, "a short log was elected; its last records are lost, and new ones reuse their offsets");
+                self.note_missing_records(partition, missing);
+            }
         }
     }
 
@@ -87,6 +94,7 @@ impl LogManager {
         // Gaps between the segments of a compacted log are normal.
         let hole = report.hole.filter(|_| !config.cleanup_policy.compact);
         self.judge(dir, partition, (tail, hole), Verdict::on_short_log(&facts))?;
+        *entry.lacking.lock() = tail.filter(|_| facts.redundancy == Redundancy::Candidate);
         report_damage(dir, &log, &report);
         // The next recovery must not find the log short again. A copy gets new checkpoints anyway.
         let committed = (is_own && config.flush_messages == 1).then(|| dir.high_watermark(partition));

@@ -168,7 +168,13 @@ impl Recovery<'_> {
             return segment.keep_below(self.plan.trusted_below);
         }
         self.rewritten_from = self.rewritten_from.min(segment.base_offset);
-        segment.reset_indexes()?;
+        if self.plan.digest().is_some_and(|it| it.end >= self.plan.synced_below()) {
+            // The digest will check the transaction index. A rebuild needs it if the scan finds damage.
+            segment.txn_index.truncate_to(self.plan.trusted_below)?;
+            segment.reset_search_indexes()?;
+        } else {
+            segment.reset_indexes()?;
+        }
         Ok(0)
     }
 }

@@ -224,6 +224,28 @@ fn no_replica_gives_up_the_records_after_a_corrupt_batch() {
     }
 }
 
+#[test]
+fn a_short_candidate_reports_its_loss_only_if_it_is_elected() {
+    for (outcome, expected) in [(Redundancy::OnlyReplica, vec![(8, 11)]), (Redundancy::OutOfSync, vec![])] {
+        let fs = eleven_records(true);
+        fs.remove_file(Path::new(LAST_SEGMENT)).unwrap();
+        let logs = open(&fs, &["/a"]);
+        open_log(&logs, Redundancy::Candidate).unwrap();
+        logs.set_redundancy(&partition("t", 0), outcome);
+        assert_eq!(missing(&logs), expected);
+    }
+}
+
+#[test]
+fn a_log_without_a_readable_topic_id_is_quarantined_once_a_leader_can_replace_it() {
+    let fs = eleven_records(true);
+    fs.remove_file(Path::new("/a/.log-state")).unwrap();
+    store_text(&fs, &Path::new("/a/t-0").join(PARTITION_METADATA), "version: 0\ngarbage").unwrap();
+    assert!(open_log(&open(&fs, &["/a"]), Redundancy::Candidate).is_err());
+    assert!(offsets(&open_log(&open(&fs, &["/a"]), Redundancy::OutOfSync).unwrap()).is_empty());
+    assert_eq!(names_like(&fs, "/a", "-stray").len(), 1);
+}
+
 fn remove_from_dir(fs: &SimFs, matches: impl Fn(&str) -> bool) {
     for name in fs.read_dir(Path::new("/a")).unwrap().iter().filter(|name| matches(name)) {
         let path = Path::new("/a").join(name);

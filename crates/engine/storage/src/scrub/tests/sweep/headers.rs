@@ -15,6 +15,14 @@ fn read(log: &ManagedLog, from: i64, bound: i64, max_bytes: usize) -> Option<Vec
     Some(bytes)
 }
 
+/// Returns the file and position of a batch in the last segment of a log without gaps.
+fn place_of(case: &Case, disk: &SimFs, offset: usize) -> (PathBuf, usize) {
+    let path =
+        files(disk).into_iter().filter(|it| it.extension().is_some_and(|it| it == "log")).max().unwrap();
+    let base = parse_file_name(path.file_name().unwrap().to_str().unwrap()).unwrap().0.0 as usize;
+    (path, case.batches[base..offset].concat().len())
+}
+
 #[test]
 fn no_read_or_lookup_is_misled_by_a_flipped_header() {
     for is_compacted in [false, true] {
@@ -51,9 +59,7 @@ fn no_read_or_lookup_is_misled_by_a_flipped_header() {
 fn a_flipped_epoch_in_the_last_batch_does_not_become_the_logs_epoch() {
     let case = Case::new(false);
     let [_, disk] = case.disks();
-    let path =
-        files(&disk).into_iter().filter(|it| it.extension().is_some_and(|it| it == "log")).max().unwrap();
-    let position = disk.file_len(&path).unwrap() as usize - case.batches.last().unwrap().len();
+    let (path, position) = place_of(&case, &disk, 59);
     disk.flip_bits(&path, position + 15, 64).unwrap();
     let (_, _logs, log) = opened(&case, &disk);
     let log = log.lock().unwrap();
@@ -69,10 +75,7 @@ fn a_flipped_epoch_in_an_unsynced_batch_does_not_hide_the_journal() {
     let [disk, _] = case.disks();
     let (intact, _) = case.recover(&disk.only_synced()).unwrap();
     // Of the three batches in the journal, the first has reached its segment too.
-    let path =
-        files(&disk).into_iter().filter(|it| it.extension().is_some_and(|it| it == "log")).max().unwrap();
-    let base = parse_file_name(path.file_name().unwrap().to_str().unwrap()).unwrap().0.0 as usize;
-    let (position, mut batch) = (case.batches[base..57].concat().len(), case.batches[57].to_vec());
+    let ((path, position), mut batch) = (place_of(&case, &disk, 57), case.batches[57].to_vec());
     batch[15] ^= 1;
     disk.open(&path, Open::Write)
         .unwrap()
@@ -81,4 +84,18 @@ fn a_flipped_epoch_in_an_unsynced_batch_does_not_hide_the_journal() {
     disk.sync_all();
     let (_, logs, log) = opened(&case, &disk);
     assert!(case.serve(&logs, &log).unwrap().0 == intact);
+}
+
+#[test]
+fn the_journal_continues_after_a_flipped_header_of_the_last_synced_batch() {
+    let case = Case::new(false);
+    let [disk, _] = case.disks();
+    let (intact, _) = case.recover(&disk.only_synced()).unwrap();
+    let (path, position) = place_of(&case, &disk, 56);
+    for field in [7, 15] {
+        let fs = disk.only_synced();
+        fs.flip_bits(&path, position + field, 2).unwrap();
+        let (_, logs, log) = opened(&case, &fs);
+        assert!(case.serve(&logs, &log).unwrap().0 == intact, "byte {field}");
+    }
 }
