@@ -37,6 +37,7 @@ pub(crate) fn choose<'a>(
         let mut is_enabled = None;
         for (index, partition) in (0..).zip(&topic.partitions).filter(|(_, it)| it.leader.is_none()) {
             let is_allowed = is_last_leader_back(image, partition)
+                || are_all_restored(image, partition)
                 || *is_enabled
                     .get_or_insert_with(|| rules.topic_rules(image, &topic.name).unclean_leader_election);
             if is_allowed
@@ -76,4 +77,11 @@ fn is_last_leader_back(image: &MetadataImage, partition: &PartitionImage) -> boo
         && partition.elr.is_empty()
         && awaited.peek().is_some()
         && awaited.all(|id| is_online(image, partition, *id))
+}
+
+/// Returns whether every replica is a backup, and online. If the out-of-sync one registers last, no other is left as the last known leader.
+fn are_all_restored(image: &MetadataImage, partition: &PartitionImage) -> bool {
+    let is_restored = |id: BrokerId| image.broker(id).is_some_and(|it| it.is_restored());
+    partition.electable().next().is_none()
+        && partition.replicas.iter().all(|id| is_restored(*id) && is_online(image, partition, *id))
 }

@@ -330,3 +330,16 @@ fn a_new_disk_does_not_show_that_a_restored_cluster_is_the_original() {
     assert_eq!(register(&copied, false), [false, true, true, false]);
     assert_eq!(register(&empty(2), false), [false, false, true, false]);
 }
+
+#[test]
+fn restored_replicas_get_a_leader_if_the_out_of_sync_one_registers_last() {
+    let mut world = world(&[1, 2, 3], 1);
+    world.silent(&[1]);
+    for id in [2, 3, 1] {
+        world.register(&BrokerRegistration { is_fenced: true, ..restored(id) }).unwrap();
+        world.catches_up(id.into());
+    }
+    assert_eq!(state(&world), (None, vec![]));
+    world.elect_automatically(&[(1, 0, 10), (2, 0, 20), (3, 0, 10)]);
+    assert_eq!(state(&world), (Some(2), vec![2]));
+}
