@@ -21,7 +21,7 @@ pub(crate) struct SegmentView {
     pub(crate) extent: Extent,
 }
 
-/// What the replacement of a segment takes over from it.
+/// The damage and transaction index of a segment that is about to be rewritten.
 #[derive(Debug, Default)]
 pub(crate) struct Rewrite {
     pub(crate) damage: Vec<Damage>,

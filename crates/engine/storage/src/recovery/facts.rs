@@ -1,4 +1,4 @@
-//! What is known about a log before any of its batches is read.
+//! The facts about a log that are known before any of its batches is read.
 
 use model::Offset;
 

@@ -8,7 +8,7 @@
 //! | original, and one of those methods met an [`Anomaly`] | any | `Rebuild` | nothing | all batches |
 //! | a copy | not clean | `Rebuild` | nothing | all batches |
 //!
-//! What an invalid or missing batch means depends on where it is:
+//! The meaning of an invalid or missing batch depends on its position:
 //!
 //! | position | meaning | consequence |
 //! |---|---|---|

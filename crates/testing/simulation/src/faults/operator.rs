@@ -16,7 +16,7 @@ use crate::plan::Quorum;
 use crate::random::{one_in, pause, pick, shuffled};
 use crate::world::{World, eventually};
 
-/// What is removed from one log.
+/// The files to remove from one log.
 #[derive(Clone, Copy, Debug)]
 enum OfLog {
     OldestSegments,
@@ -24,7 +24,7 @@ enum OfLog {
     Directory,
 }
 
-/// What is removed from a log directory.
+/// The files to remove from a log directory.
 #[derive(Clone, Copy, Debug)]
 enum OfDir {
     MetadataLog,

@@ -103,7 +103,7 @@ pub(in crate::log_manager) fn open_all(
     Ok(Opened { fs: Arc::clone(fs) as _, cluster_id, dirs, metadata_dir })
 }
 
-/// What was wrong with the identity of a directory.
+/// A mismatch between the identity of a directory and its data.
 #[derive(Clone, Copy)]
 enum Finding {
     DamagedIdentity,
