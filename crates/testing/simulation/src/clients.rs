@@ -9,6 +9,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use client::{AbortedTransactions, ClientError, ClientOptions, Cluster, Target};
 use model::{BATCH_HEADER_LEN, BatchBuilder, Batches, BrokerId, ProducerEpoch, ProducerId};
+use protocol::diagnostics::DiagnosticsRequest;
 use protocol::messages::fetch::{FetchPartition, FetchRequest, FetchTopic, PartitionData};
 use protocol::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
 use protocol::{Records, UnknownTags, tags};
@@ -71,6 +72,13 @@ pub(crate) fn connect(brokers: &[i32], request_timeout: Duration) -> Arc<Cluster
 
 pub(crate) fn check(code: i16) -> Result<(), ClientError> {
     ClientError::check(code, None, || "the response".to_owned())
+}
+
+/// Returns a broker's metrics, in Prometheus's text format.
+pub(crate) async fn metrics(cluster: &Cluster, broker: i32) -> Result<String, ClientError> {
+    let request = DiagnosticsRequest { section: "metrics".into(), ..Default::default() };
+    let text = cluster.diagnostics(Target::Broker(BrokerId(broker)), &request).await?.unwrap();
+    Ok(str::from_utf8(&text).unwrap().to_owned())
 }
 
 /// A producer's id and epoch.

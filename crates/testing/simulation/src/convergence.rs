@@ -4,13 +4,12 @@ use std::time::Duration;
 
 use client::admin::offsets::{self, OffsetSpec, Wanted};
 use client::admin::partitions;
-use client::{ClientError, Cluster, Metadata, Partition, Target, Topics};
+use client::{ClientError, Cluster, Metadata, Partition, Topics};
 use futures_util::future::join_all;
 use health::{Finding, Severity, Snapshot};
 use model::BrokerId;
-use protocol::diagnostics::DiagnosticsRequest;
 
-use crate::clients::{check_epoch, connect, fetch};
+use crate::clients::{check_epoch, connect, fetch, metrics};
 use crate::ledger::{Fetched, Ledger, Policy};
 use crate::world::{World, eventually};
 
@@ -68,7 +67,7 @@ pub(crate) async fn elect_missing_leaders(world: &World) -> Result<(), String> {
     Err(format!("{:?}", partitions::elect(&world.client().cluster(), None, true).await))
 }
 
-fn is_whole(partition: &Partition) -> bool {
+pub(crate) fn is_whole(partition: &Partition) -> bool {
     partition.leader.is_some() && partition.isr.len() == partition.replicas.len()
 }
 
@@ -145,13 +144,11 @@ pub(crate) async fn read_whole(
 
 /// With the clients gone, every broker must have released their memory and sockets.
 pub(crate) async fn resources(world: &World) {
-    let request = DiagnosticsRequest { section: "metrics".into(), ..Default::default() };
     for broker in &world.plan.brokers {
         let is_released = async || {
             let metrics =
-                world.client().cluster().diagnostics(Target::Broker(BrokerId(*broker)), &request).await;
-            let metrics = metrics.map_err(|error| error.to_string())?.unwrap();
-            let lines = str::from_utf8(&metrics).unwrap().lines();
+                metrics(&world.client().cluster(), *broker).await.map_err(|error| error.to_string())?;
+            let lines = metrics.lines();
             let used: Vec<_> = lines.filter(|line| line.starts_with("ottla_memory_used_bytes{")).collect();
             assert!(!used.is_empty(), "the metrics lack the memory budget");
             // The followers keep their fetch sessions.

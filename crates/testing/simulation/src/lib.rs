@@ -7,6 +7,8 @@
 //!                                               └──────────────────▶ ledger ◀─────────────────────┘
 //! ```
 //!
+//! `twins` is a second scenario, for idle partitions.
+//!
 //! Each seed runs in a process of its own (`runner`). A violation is a panic, which ends the process with its `history`.
 //! `docs/testing.md` has the commands.
 #![cfg(test)]
@@ -35,5 +37,6 @@ mod restore;
 mod runner;
 mod scenario;
 mod seeds;
+mod twins;
 mod workloads;
 mod world;

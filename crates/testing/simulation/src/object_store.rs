@@ -50,6 +50,10 @@ impl ObjectStore {
         self.objects.lock().get(url.strip_prefix("s3://bucket/")?).cloned()
     }
 
+    pub(crate) fn keys(&self) -> Vec<String> {
+        self.objects.lock().keys().cloned().collect()
+    }
+
     pub(crate) fn changes(&self) -> u32 {
         self.changes.load(Ordering::Relaxed)
     }

@@ -111,6 +111,29 @@ impl Plan {
         }
     }
 
+    /// Returns the plan of both twins of a seed. Consecutive seeds have one broker and three, with and without a dedicated controller.
+    pub(crate) fn of_twins(seed: u64) -> Self {
+        let layouts = [(1..=1, 1..=1), (1..=1, 2..=2), (1..=3, 1..=3), (1..=3, 4..=4)];
+        let (brokers, controllers) = layouts[seed as usize % layouts.len()].clone();
+        Self {
+            brokers: brokers.collect(),
+            controllers: controllers.collect(),
+            quorum: Quorum::Static,
+            log_dirs: vec!["/disk/a"],
+            is_tiered: true,
+            has_tables: false,
+            focus: Focus::Mixed,
+            tuning: settings(&[
+                ("log.retention.check.interval.ms", "1000"),
+                ("log.cleaner.backoff.ms", "1000"),
+                ("log.segment.delete.delay.ms", "4000"),
+                ("ottla.remote.storage.delete.delay.ms", "4000"),
+                ("metadata.log.max.record.bytes.between.snapshots", "4096"),
+                (SELF_BALANCING, "false"),
+            ]),
+        }
+    }
+
     /// Returns the plan of a small cluster with the same tuning, for mirrors.
     pub(crate) fn second_cluster(&self) -> Self {
         let brokers: Vec<i32> = pick(&[11..=11, 11..=13]).collect();

@@ -77,7 +77,7 @@ async fn play(world: Rc<World>) {
     }
 }
 
-async fn step<T>(name: &str, work: impl Future<Output = T>) -> T {
+pub(crate) async fn step<T>(name: &str, work: impl Future<Output = T>) -> T {
     timeout(STEP_TIME_MAX, work).await.unwrap_or_else(|_| panic!("{name} did not finish"))
 }
 

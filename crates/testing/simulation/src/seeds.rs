@@ -6,7 +6,8 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use crate::marks::Marks;
-use crate::runner::Run;
+use crate::runner::{Run, Scenario};
+use crate::twins;
 
 fn number(variable: &str) -> Option<u64> {
     std::env::var(variable)
@@ -27,10 +28,23 @@ fn a_seed_repeats_its_history() {
     assert_eq!(first.history.len(), second.history.len());
 }
 
+/// Compares the twins of `SEEDS` seeds from `FIRST_SEED` on. By default there is one seed for each layout.
+#[test]
+fn twins_agree() {
+    let first = number("FIRST_SEED").unwrap_or(0);
+    (first..first + number("SEEDS").unwrap_or(4)).for_each(compare_twins);
+}
+
+/// Every fourth seed has a single node, and is quick.
+#[test]
+fn twins_of_a_single_node_agree() {
+    (4..=52).step_by(4).for_each(compare_twins);
+}
+
 /// Prints the history of `SEED`, if that is set.
 #[test]
 fn one_seed() {
-    let Some(run) = number("SEED").map(Run::of) else { return };
+    let Some(run) = number("SEED").map(|seed| Run::with(Scenario::from_env(), seed)) else { return };
     run.events().for_each(|line| println!("{line}"));
     run.verdict().unwrap_or_else(|violation| panic!("{violation}"));
 }
@@ -80,4 +94,17 @@ fn runs_from(first: u64, deadline: Instant) -> mpsc::Receiver<Run> {
         thread::spawn(move || while Instant::now() < deadline && run_next().is_ok() {});
     }
     receiver
+}
+
+/// Plays both twins of a seed, and fails unless they agree.
+fn compare_twins(seed: u64) {
+    let runs = [Scenario::CalmTwin, Scenario::RestartedTwin].map(|twin| Run::with(twin, seed));
+    runs.iter().for_each(Run::assert_passed);
+    let [calm, restarted] = runs.each_ref().map(|run| twins::outcome::lines(&run.history));
+    assert!(!calm.is_empty(), "seed {seed} has no outcome");
+    assert!(!calm.iter().any(|line| line.contains(twins::outcome::LEFT_OVER)), "seed {seed}: {calm:#?}");
+    let only_calm = calm.difference(&restarted).map(|line| format!("undisturbed: {line}\n"));
+    let only_restarted = restarted.difference(&calm).map(|line| format!("restarted:   {line}\n"));
+    let differences: String = only_calm.chain(only_restarted).collect();
+    assert!(differences.is_empty(), "{differences}\nFor the whole history: {}", runs[1].command());
 }
