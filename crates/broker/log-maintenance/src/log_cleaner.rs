@@ -15,7 +15,7 @@ use std::thread;
 use std::time::Duration;
 
 use config::{Config, ConfigKey, Value, broker_value, keys};
-use model::{BrokerId, LeaderEpoch, Millis, TopicPartition};
+use model::{BrokerId, Millis, TopicPartition};
 use node::clock;
 use node::live_configs::LiveConfigs;
 use parking_lot::{Condvar, Mutex};
@@ -221,7 +221,7 @@ impl LogCleaning {
                 let must_be_timely = config.max_compaction_lag_ms < i64::MAX;
                 if ratio > config.min_cleanable_dirty_ratio || must_be_timely {
                     // The callee logs an error, and the next user of the log gets it again.
-                    drop(partition.with_log(LeaderEpoch::NONE, clock::now(), |_, _| Ok(())));
+                    drop(partition.open_local(clock::now()));
                 }
             }
         }

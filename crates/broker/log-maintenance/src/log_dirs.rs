@@ -7,13 +7,12 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use membership::Lifecycle;
-use model::{TopicPartition, Uuid};
+use model::Uuid;
 use network::file_work;
 use node::{Node, clock};
 use supervisor::Task;
 
 use crate::placements::Placements;
-use crate::retention::known_log;
 
 /// Tracks the directory state reported to the controller.
 #[derive(Debug, Default)]
@@ -52,16 +51,7 @@ impl LogDirMonitor {
         if self.node.log_manager.has_unreadable() {
             let (log_manager, replicas) =
                 (Arc::clone(&self.node.log_manager), Arc::clone(&self.node.replicas));
-            let (live, me) = (Arc::clone(&self.node.live), self.node.node_id);
-            let retry = move || {
-                let known = |id: &TopicPartition| {
-                    // Use the current image: a topic may have been undeleted since the last check.
-                    let image = live.image();
-                    let partition = image.topic(&id.topic)?.partition(id.partition)?;
-                    known_log(&replicas, id).filter(|_| partition.replicas.contains(&me))
-                };
-                log_manager.retry_unreadable(&known, clock::now());
-            };
+            let retry = move || log_manager.retry_unreadable(&*replicas, clock::now());
             drop(file_work::begin(Task::restarted("unreadable-logs"), retry).await);
         }
         self.placements.report_soon();

@@ -7,8 +7,6 @@ use network::file_work;
 use node::{Node, clock};
 use supervisor::Task;
 
-use crate::retention::known_log;
-
 /// After an unclean shutdown, opens and thereby recovers every log that has files, before it is requested. A
 /// request that arrives meanwhile waits only for its own log.
 pub(crate) fn recover_in_background(node: &Node) {
@@ -19,8 +17,7 @@ pub(crate) fn recover_in_background(node: &Node) {
     let threads = live.thread_count(keys::NUM_RECOVERY_THREADS_PER_DATA_DIR);
     let (replicas, log_manager) = (Arc::clone(replicas), Arc::clone(log_manager));
     let recover = move || {
-        let known = |id: &model::TopicPartition| known_log(&replicas, id);
-        let reports = log_manager.recover(threads, &known, clock::now());
+        let reports = log_manager.recover(threads, &*replicas, clock::now());
         let bytes_checked: u64 = reports.iter().map(|(_, report)| report.bytes_checked).sum();
         let bytes_cut: u64 = reports.iter().map(|(_, report)| report.bytes_cut).sum();
         if !reports.is_empty() {

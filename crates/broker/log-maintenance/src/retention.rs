@@ -7,8 +7,6 @@ use config::keys;
 use model::TopicPartition;
 use network::file_work;
 use node::{Node, clock};
-use replication::ReplicaManager;
-use storage::log::LogConfig;
 use storage::log_manager::RetentionPass;
 use storage::retention_clock::RetentionClock;
 use supervisor::Task;
@@ -17,13 +15,6 @@ use supervisor::Task;
 const INCOMPLETE_PASS_INTERVAL: Duration = Duration::from_secs(1);
 /// Longest interval between file maintenance runs.
 const FILES_INTERVAL_MAX: Duration = Duration::from_secs(1);
-
-/// Returns the topic id and log configuration of a partition on this broker.
-pub(crate) fn known_log(replicas: &ReplicaManager, id: &TopicPartition) -> Option<(model::Uuid, LogConfig)> {
-    let topic = replicas.topic(&id.topic)?;
-    topic.partition(id.partition)?;
-    Some((topic.id, LogConfig::clone(&topic.config())))
-}
 
 /// Runs retention and file maintenance.
 #[derive(Debug)]
@@ -54,7 +45,7 @@ impl Retention {
                         .and_then(|it| it.partition(id.partition))
                         .is_some_and(|it| it.leader == Some(*node_id))
                 };
-                log_manager.enforce_retention(&|id| known_log(replicas, id), &leads, now)
+                log_manager.enforce_retention(&**replicas, &leads, now)
             };
             let pass = file_work::begin(Task::restarted("retention"), pass).await.unwrap_or_default();
             self.node.metrics.retention.add(&pass.expired);

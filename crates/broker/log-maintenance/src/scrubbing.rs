@@ -151,8 +151,7 @@ impl ScrubbedDir {
     fn repair(&self) {
         self.device.get_or_init(|| platform::file_system::mount_source(self.dir.path()));
         let scrubber = self.scrubber();
-        let known = |id: &_| crate::retention::known_log(&self.node.replicas, id);
-        scrubber.examine_suspects(&known, &ScrubPace::unthrottled(&self.node));
+        scrubber.examine_suspects(&*self.node.replicas, &ScrubPace::unthrottled(&self.node));
         self.repairer.lock().run(scrubber, &self.status, &mut []);
     }
 }

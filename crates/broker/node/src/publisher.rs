@@ -89,10 +89,7 @@ impl BrokerPublisher {
         let may_return = |topic: &&Arc<TopicImage>| image.deleted_topic(topic.id).is_some();
         let kept = delta.topics_deleted.iter().filter(may_return);
         kept.for_each(|topic| self.log_manager.keep_deleted(topic.id));
-        // First, so that a partition that this delta gives to this broker accepts no write that a mirror forbids.
-        if delta.configs_changed.iter().any(Mirror::is_stored_in) {
-            self.update_writers(before, image);
-        }
+        self.update_configs(before, image, delta);
         if self.replicas.apply(delta) {
             self.remove_deleted_later(self.delete_delay());
         }
@@ -113,17 +110,23 @@ impl BrokerPublisher {
             self.live.client_quotas.update(image);
             self.update_connection_limits(image);
         }
+    }
+
+    fn update_configs(&self, before: &MetadataImage, image: &MetadataImage, delta: &MetadataDelta) {
+        if delta.configs_changed.iter().any(Mirror::is_stored_in) {
+            self.update_writers(before, image);
+        }
         for resource in &delta.configs_changed {
             match resource.kind {
-                ConfigResourceKind::Topic => self.replicas.update_config(&resource.name),
+                ConfigResourceKind::Topic => self.replicas.update_config(image, &resource.name),
                 ConfigResourceKind::Broker
                     if Mirror::is_stored_in(resource) || metadata::holds_governance(resource) => {}
                 ConfigResourceKind::Broker if let Some(name) = TableState::name_in(resource) => {
-                    image.table(name).inspect(|state| self.replicas.update_config(&state.topic));
+                    image.table(name).inspect(|state| self.replicas.update_config(image, &state.topic));
                 }
                 ConfigResourceKind::Broker => {
                     self.live.listeners_changed.notify_one();
-                    self.replicas.update_all_configs();
+                    self.replicas.update_all_configs(image);
                     self.update_connection_limits(image);
                 }
                 _ => {}
@@ -133,10 +136,10 @@ impl BrokerPublisher {
 
     fn update_writers(&self, before: &MetadataImage, image: &MetadataImage) {
         for (id, _) in before.mirror_topic_states().chain(image.mirror_topic_states()) {
-            if let Some(topic) = self.replicas.topic_by_id(id).filter(|_| image.topic_by_id(id).is_some())
+            if let Some(topic) = self.replicas.topic_by_id(id)
                 && topic.config().writers != writers(image, &topic.name)
             {
-                self.replicas.update_config(&topic.name);
+                self.replicas.update_config(image, &topic.name);
             }
         }
     }

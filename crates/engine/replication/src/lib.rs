@@ -15,6 +15,7 @@ mod power_cuts;
 pub mod replica_manager;
 mod seen_deletions;
 pub mod throttle;
+pub mod topic_settings;
 
 pub use fetcher::{Fetched, Fetcher, LeaderEndpoint, PartitionFetch};
 pub use partition::contacts::FollowerContacts;

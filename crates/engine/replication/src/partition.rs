@@ -35,6 +35,7 @@ use std::sync::{Arc, OnceLock, Weak};
 use metadata::PartitionImage;
 use model::{BrokerEpoch, BrokerId, LeaderEpoch, Millis, Offset, TopicPartition, Uuid};
 use parking_lot::{Mutex, MutexGuard};
+use storage::ConfigView;
 use storage::log::Writers;
 use storage::log::{AppendError, AppendInfo, Log, LogConfig, StorageError, TimestampOffset};
 use storage::log_manager::{LogListener, LogManager, ManagedLog};
@@ -44,18 +45,19 @@ use timebase::Monotonic;
 use crate::counters::PartitionCounters;
 use crate::leader::{Effect, Effects, Event, Leader};
 use crate::throttle::{ReplicationThrottles, TopicThrottles};
+use crate::topic_settings::TopicSettings;
 pub use consumer_view::{ConsumerView, Filler};
 use contacts::FollowerContacts;
 pub use error::PartitionError;
 pub use following::LeaderOffsets;
 use isr_changes::IsrChanges;
 pub use moving::Copied;
-use open::{OpenPartition, Role};
+use open::OpenPartition;
 use read::offsets;
 pub use read::{FetchIsolation, PartitionOffsets, PartitionRead, ReadRequest};
 pub use replicas::{IsrProposal, IsrResponse, ReplicaState};
 pub use signal::Signal;
-use stand_in::{Settings, StandIn};
+use stand_in::StandIn;
 pub use status::{LogSize, PartitionStatus};
 pub use tiered::{RemoteBatches, RemoteReadRequest, RemoteRecords};
 use unflushed_partitions::UnflushedPartitions;
@@ -113,6 +115,7 @@ pub struct Partition {
     id: TopicPartition,
     topic_id: Uuid,
     host: Arc<Host>,
+    settings: Arc<TopicSettings>,
     this: Weak<Self>,
     state: Mutex<State>,
     stand_in: StandIn,
@@ -123,15 +126,13 @@ pub struct Partition {
 struct State {
     /// The partition's latest metadata from the controller.
     image: Arc<PartitionImage>,
-    /// The topic's last known configuration. Kept here because the metadata no longer has it while a deleted
-    /// topic's logs still exist.
-    config: Arc<LogConfig>,
+    /// Refreshed by [`Partition::lock`].
+    config: ConfigView,
     /// The log and role, once the log is open.
     open: Option<OpenPartition>,
     waiters: Waiters,
     /// The partition was deleted, or its log directory failed.
     closed: Option<Closed>,
-    throttles: Arc<TopicThrottles>,
     /// The partition is queued in the host's `unflushed_partitions`.
     is_queued_for_flush: bool,
     /// The partition is queued in the host's `follower_contacts`.
@@ -141,14 +142,13 @@ struct State {
 }
 
 impl State {
-    fn new(Settings { image, config, throttles }: Settings) -> Self {
+    fn new(image: Arc<PartitionImage>, config: ConfigView) -> Self {
         Self {
             image,
             config,
             open: None,
             waiters: Waiters::default(),
             closed: None,
-            throttles,
             is_queued_for_flush: false,
             is_queued_for_contacts: false,
             early_acknowledged_end: Offset(0),
@@ -205,16 +205,16 @@ impl Partition {
         topic_id: Uuid,
         host: Arc<Host>,
         image: Arc<PartitionImage>,
-        config: Arc<LogConfig>,
+        settings: Arc<TopicSettings>,
     ) -> Arc<Self> {
-        let settings = Settings { image, config, throttles: Arc::new(host.configs.throttles(&id.topic)) };
         Arc::new_cyclic(|this| Self {
             id,
             topic_id,
             host,
             this: this.clone(),
-            state: Mutex::new(State::new(settings.clone())),
-            stand_in: StandIn::new(settings),
+            state: Mutex::new(State::new(Arc::clone(&image), settings.config.view())),
+            stand_in: StandIn::new(image),
+            settings,
             counters: PartitionCounters::default(),
         })
     }
@@ -376,30 +376,6 @@ impl Partition {
         change(&mut self.lock().waiters.watchers);
     }
 
-    /// Applies a changed configuration.
-    pub fn update_config(&self, config: &Arc<LogConfig>) {
-        self.stand_in.settings.lock().config = Arc::clone(config);
-        self.apply_config(&mut self.lock(), config);
-    }
-
-    fn apply_config(&self, state: &mut State, config: &Arc<LogConfig>) {
-        state.config = Arc::clone(config);
-        let Some(open) = &mut state.open else { return };
-        if let Ok(mut log) = open.log.lock() {
-            log.update_config(LogConfig::clone(config));
-        }
-        if let Role::Follower { flush_messages, .. } = &mut open.role {
-            *flush_messages = config.flush_messages;
-        }
-        self.update_leader_config(state);
-    }
-
-    /// Applies changed throttles of the topic.
-    pub fn update_throttles(&self, throttles: &Arc<TopicThrottles>) {
-        self.stand_in.settings.lock().throttles = Arc::clone(throttles);
-        self.lock().throttles = Arc::clone(throttles);
-    }
-
     /// Requests a flush of written records that no client waited for.
     pub fn flush_unrequested(&self) {
         let mut state = self.lock();
@@ -413,13 +389,7 @@ impl Partition {
     /// Returns the log's size on disk, on a leader or a follower. Opens the log.
     #[must_use]
     pub fn size_bytes(&self, now: Millis) -> u64 {
-        let mut state = self.lock();
-        let is_here = state.closed.is_none() && state.image.replicas.contains(&self.host.node_id);
-        if is_here && state.open.is_none() {
-            state.open = self.open_log(&state, now).ok();
-        }
-        let log = state.open.as_ref().and_then(|open| open.log.lock().ok());
-        log.map_or(0, |log| log.size_bytes())
+        self.open_local(now).ok().and_then(|log| Some(log.lock().ok()?.size_bytes())).unwrap_or(0)
     }
 
     /// Closes a deleted partition. The caller must remove its files.
@@ -427,12 +397,16 @@ impl Partition {
         self.close(Closed::Deleted);
     }
 
-    /// Releases the log after this broker lost its replica. Returns whether the log was open; the caller must
-    /// remove its files.
-    pub(crate) fn release_log(&self) -> bool {
+    /// Returns whether the metadata assigns a replica to this broker. Does not wait for the partition's lock.
+    pub(crate) fn is_replica(&self) -> bool {
+        self.stand_in.image.lock().replicas.contains(&self.host.node_id)
+    }
+
+    /// Releases the log after this broker lost its replica. The caller must remove its files.
+    pub(crate) fn release_log(&self) {
         let mut state = self.lock();
         state.waiters.wake_all();
-        state.open.take().is_some()
+        state.open = None;
     }
 
     /// Closes the partition after its log directory failed. It stays unusable until the broker restarts.
@@ -466,9 +440,7 @@ impl Partition {
         if requested > current {
             return Err(PartitionError::UnknownLeaderEpoch { requested, current });
         }
-        if state.open.is_none() {
-            state.open = Some(self.open_log(&state, now)?);
-        }
+        self.ensure_open(&mut state, now)?;
         Ok(state)
     }
 

@@ -26,7 +26,7 @@ fn replica(fs: &SimFs, leader: i32) -> Arc<Partition> {
     let (isr, leader) = (replicas.clone(), Some(BrokerId(leader)));
     let image = Arc::new(PartitionImage { replicas, isr, leader, ..PartitionImage::default() });
     let (id, host) = (TopicPartition::new("orders", 0), host(log_manager(fs), &config()));
-    let partition = Partition::new(id, TOPIC_ID, Arc::clone(&host), image, Arc::new(config()));
+    let partition = Partition::new(id, TOPIC_ID, Arc::clone(&host), image, Arc::new(config().into()));
     partition.open_local(NOW).unwrap();
     host.log_manager.write_checkpoints();
     partition

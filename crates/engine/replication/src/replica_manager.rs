@@ -4,17 +4,18 @@
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 
-use arc_swap::ArcSwap;
 use metadata::{LeaderRecoveryState, MetadataDelta, MetadataImage, PartitionImage, TopicImage};
 use model::{BrokerId, Millis, TopicPartition, Uuid};
 use parking_lot::{Mutex, RwLock};
 use storage::log::LogConfig;
-use storage::log_manager::{INCOMPLETE_DIR, LogManagerError, Redundancy};
+use storage::log_manager::{INCOMPLETE_DIR, LogManager, LogManagerError, LogOwners, Redundancy};
+use storage::{ManagedLog, SharedConfig};
 use timebase::Monotonic;
 
 use crate::counters::Traffic;
 use crate::partition::{Host, Partition};
 use crate::seen_deletions::SeenDeletions;
+use crate::topic_settings::TopicSettings;
 
 /// The partitions of this broker.
 #[derive(Debug)]
@@ -46,7 +47,7 @@ struct Topics {
 pub struct Topic {
     pub id: Uuid,
     pub name: Arc<str>,
-    config: ArcSwap<LogConfig>,
+    settings: Arc<TopicSettings>,
     partitions: RwLock<Vec<Arc<Partition>>>,
 }
 
@@ -73,7 +74,7 @@ impl Topic {
     /// Returns the effective configuration.
     #[must_use]
     pub fn config(&self) -> Arc<LogConfig> {
-        self.config.load_full()
+        self.settings.config.load()
     }
 }
 
@@ -250,24 +251,19 @@ impl ReplicaManager {
         has_deleted
     }
 
-    /// Applies a changed configuration to a topic's logs.
-    pub fn update_config(&self, name: &str) {
-        let Some(topic) = self.topic(name) else { return };
-        let config = Arc::new(self.host.configs.log_config(name));
-        topic.config.store(Arc::clone(&config));
-        let throttles = Arc::new(self.host.configs.throttles(name));
-        for partition in topic.partitions() {
-            partition.update_config(&config);
-            partition.update_throttles(&throttles);
-        }
+    /// Reloads a topic's settings, unless `image`, the newest one, has deleted the topic. Call this before [`Self::apply`], so that no
+    /// partition takes on a role with outdated settings.
+    pub fn update_config(&self, image: &MetadataImage, name: &str) {
+        let Some(topic) = image.topic(name).and_then(|topic| self.topic_by_id(topic.id)) else { return };
+        topic.settings.config.store(self.host.configs.log_config(name));
+        topic.settings.throttles.store(Arc::new(self.host.configs.throttles(name)));
+        topic.partitions().iter().for_each(|partition| partition.refresh());
     }
 
     /// Like [`Self::update_config`] for every topic, after a broker default has changed.
-    pub fn update_all_configs(&self) {
+    pub fn update_all_configs(&self, image: &MetadataImage) {
         self.update_throttled_rates();
-        for topic in self.topics() {
-            self.update_config(&topic.name);
-        }
+        image.topics().for_each(|topic| self.update_config(image, &topic.name));
     }
 
     fn update_throttled_rates(&self) {
@@ -290,7 +286,7 @@ impl ReplicaManager {
 
     /// Applies what partitions have missed while a disk hung. Call this when it responds again.
     pub fn resume(&self) {
-        self.topics().iter().flat_map(|topic| topic.partitions()).for_each(|partition| partition.resume());
+        self.topics().iter().flat_map(|topic| topic.partitions()).for_each(|partition| partition.refresh());
     }
 
     /// Checks for followers that are fenced or cannot reach this broker. Call this several times per follower timeout.
@@ -320,8 +316,10 @@ impl ReplicaManager {
                 self.host.log_manager.allow_empty_restart(partition.id());
             }
             self.host.log_manager.set_redundancy(partition.id(), redundancy(image, me));
+            let was_replica = partition.is_replica();
             partition.follow(image);
-            if !image.replicas.contains(&self.host.node_id) && partition.release_log() {
+            if was_replica && !partition.is_replica() {
+                partition.release_log();
                 gone.push(partition.id().clone());
             }
             // A snapshot can hide that the topic was deleted and undeleted. The controller waits for this log's directory.
@@ -337,7 +335,7 @@ impl ReplicaManager {
             }
             self.host.log_manager.set_redundancy(&id, redundancy(image, me));
             let (host, image) = (Arc::clone(&self.host), Arc::clone(image));
-            let partition = Partition::new(id, topic.id, host, image, topic.config());
+            let partition = Partition::new(id, topic.id, host, image, Arc::clone(&topic.settings));
             topic.partitions.write().push(partition);
         }
         // Do this only after adding the partitions: the search for their files skips unknown ones.
@@ -369,7 +367,10 @@ impl ReplicaManager {
         let topic = Arc::new(Topic {
             id: image.id,
             name: Arc::clone(&image.name),
-            config: ArcSwap::from_pointee(self.host.configs.log_config(&image.name)),
+            settings: Arc::new(TopicSettings {
+                config: self.host.configs.log_config(&image.name).into(),
+                throttles: Arc::new(self.host.configs.throttles(&image.name)).into(),
+            }),
             partitions: RwLock::new(Vec::with_capacity(image.partitions.len())),
         });
         let mut topics = self.topics.write();
@@ -421,6 +422,24 @@ impl ReplicaManager {
             }
         }
         (deleted, never_created)
+    }
+}
+
+impl LogOwners for ReplicaManager {
+    fn topic_of(&self, id: &TopicPartition) -> Option<(Uuid, SharedConfig)> {
+        let topic = self.topic(&id.topic)?;
+        topic.partition(id.partition)?.is_replica().then(|| (topic.id, topic.settings.config.clone()))
+    }
+
+    fn open(
+        &self,
+        _: &LogManager,
+        id: &TopicPartition,
+        topic_id: Uuid,
+        now: Millis,
+    ) -> Option<Arc<ManagedLog>> {
+        let opened = self.topic_by_id(topic_id)?.partition(id.partition)?.open_local(now);
+        opened.inspect_err(|error| tracing::debug!(partition = %id, %error, "failed to open a log")).ok()
     }
 }
 

@@ -49,6 +49,7 @@ mod reserve;
 pub mod retention_clock;
 pub mod scrub;
 mod segment;
+mod shared_config;
 pub mod sim_fs;
 mod sparse_batches;
 pub mod stored_records;
@@ -68,5 +69,6 @@ pub use log::{
     RecoveryReport, StorageError, TimestampOffset, first_record_at,
 };
 pub use log_manager::{LogListener, LogManager, ManagedLog};
+pub use shared_config::{ConfigView, SharedConfig};
 pub use tombstones::CopyPosition;
 pub use txn_index::AbortedTxn;

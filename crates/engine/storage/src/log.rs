@@ -60,6 +60,7 @@ use crate::producer_state::ProducerState;
 pub use crate::reader::{LogRead, LogSlice};
 use crate::recovery::{Facts, Loaded, Stop, load};
 pub use crate::recovery::{MissingRecords, OpenHint, RecoveryReport};
+use crate::shared_config::{ConfigView, SharedConfig};
 pub use append::AppendInfo;
 pub use append_error::AppendError;
 pub use cleaning::Candidate;
@@ -80,7 +81,7 @@ pub struct Log {
     location: Arc<LogLocation>,
     partition: TopicPartition,
     topic_id: Uuid,
-    config: LogConfig,
+    config: ConfigView,
     /// Offset of the first record on local disk.
     log_start_offset: Offset,
     log_end_offset: Offset,
@@ -205,12 +206,12 @@ impl Log {
         location: LogLocation,
         partition: TopicPartition,
         topic_id: Uuid,
-        config: LogConfig,
+        config: impl Into<SharedConfig>,
         facts: Facts,
         journaled: &[JournaledTail],
         now: Millis,
     ) -> Result<(Self, RecoveryReport), StorageError> {
-        let location = Arc::new(location);
+        let (location, config) = (Arc::new(location), config.into().view());
         let own_tails: Vec<_> = journaled.iter().filter(|tail| tail.topic_id == topic_id).collect();
         let Loaded {
             log_start_offset,
@@ -309,10 +310,18 @@ impl Log {
         if self.is_closed { Err(StorageError::Closed { partition: self.partition.clone() }) } else { Ok(()) }
     }
 
-    /// Replaces the configuration, with effect from the next append.
-    pub fn update_config(&mut self, config: LogConfig) {
-        self.config = config;
+    /// Makes the log follow other settings.
+    pub fn update_config(&mut self, config: impl Into<SharedConfig>) {
+        self.config = config.into().view();
         self.follow_tiered_config();
+    }
+
+    /// Applies a change of the shared settings. [`ManagedLog::lock`](crate::ManagedLog::lock) calls this.
+    #[inline]
+    pub(crate) fn refresh_config(&mut self) {
+        if self.config.refresh() {
+            self.follow_tiered_config();
+        }
     }
 
     /// Returns the offset of the first record on local disk. Remote storage may hold earlier ones; see

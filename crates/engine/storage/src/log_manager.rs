@@ -29,6 +29,7 @@ mod maintenance;
 mod managed_log;
 mod old_files;
 mod open_log;
+mod owners;
 mod recover;
 mod retention;
 mod stopped_dir;
@@ -63,7 +64,7 @@ pub use log_dir::{CLEAN_SHUTDOWN, FoundDamage, LOCK_FILE, LogDir, QUORUM_MEMBER,
 pub(crate) use log_dir::{IDENTITY, Suspicion};
 pub use managed_log::{LogGone, LogGuard, LogListener, ManagedLog};
 use old_files::OldFiles;
-pub(crate) use recover::Known;
+pub use owners::LogOwners;
 use retention::ClosedLogScan;
 pub use retention::RetentionPass;
 pub use stopped_dir::{StoppedDir, StoppedDirError};

@@ -30,7 +30,7 @@ use crate::gap_index::{GapIndex, OffsetCheck};
 use crate::gap_limits::GapLimits;
 use crate::location::{LOG_SUFFIX, LogLocation, parse_file_name};
 use crate::log::{Log, LogSlice, SegmentToCopy};
-use crate::log_manager::{Known, LogDir, LogManager, ManagedLog, Suspicion, dir_name};
+use crate::log_manager::{LogDir, LogManager, LogOwners, ManagedLog, Suspicion, dir_name};
 use crate::meta_properties::META_PROPERTIES;
 use crate::sparse_batches::SparseBatches;
 use crate::summary::Summary;
@@ -147,13 +147,13 @@ impl Scrubber {
     }
 
     /// Examines the suspects of the directory, opening their logs if necessary. `pace` should not throttle: readers may be waiting.
-    pub fn examine_suspects(&self, known: &Known<'_>, pace: &dyn Pace) {
+    pub fn examine_suspects(&self, owners: &dyn LogOwners, pace: &dyn Pace) {
         for ((partition, offset), suspicion) in self.dir.take_suspects() {
-            let Some((topic_id, config)) = known(&partition).filter(|_| self.logs.has_log(&partition)) else {
+            let Some(topic) = owners.topic_of(&partition).filter(|_| self.logs.has_log(&partition)) else {
                 continue;
             };
             // A log that cannot be opened is reported as such.
-            let Ok(log) = self.logs.get_or_create(&partition, topic_id, config, pace.now()) else { continue };
+            let Some(log) = self.logs.open_by_owner(owners, &partition, &topic, pace.now()) else { continue };
             if let Err(error) = self.examine(&log, offset, suspicion, pace) {
                 tracing::warn!(%partition, %error, "failed to check a segment for damage");
             }

@@ -104,7 +104,7 @@ mod tests {
         batch.push(NOW.0, None, Some(b"x"), &[]);
         let batch = validate(&batch.build(), &ValidationRules::of(&config, true), NOW).unwrap();
         let (id, host) = (TopicPartition::new("orders", 0), host(log_manager(&fs), &config));
-        let partition = Partition::new(id, TOPIC_ID, host, Arc::new(image), Arc::new(config));
+        let partition = Partition::new(id, TOPIC_ID, host, Arc::new(image), Arc::new(config.into()));
         partition.append_as_leader(&batch, false, NOW).unwrap();
         let mut wait = pin!(wait_until_durable([(Arc::clone(&partition), Offset(1))]));
         assert!(timeout(CHECK_INTERVAL * 4, &mut wait).await.is_err());

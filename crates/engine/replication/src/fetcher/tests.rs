@@ -35,7 +35,7 @@ fn follower(fs: &SimFs, id: &TopicPartition, config: LogConfig) -> Arc<Partition
     let replicas = vec![BrokerId(1), BrokerId(2)];
     let image = PartitionImage { replicas, leader: Some(BrokerId(2)), ..PartitionImage::default() };
     let host = host(log_manager(fs), &config);
-    Partition::new(id.clone(), TOPIC_ID, host, Arc::new(image), Arc::new(config))
+    Partition::new(id.clone(), TOPIC_ID, host, Arc::new(image), Arc::new(config.into()))
 }
 
 #[tokio::test(start_paused = true)]
@@ -224,7 +224,7 @@ impl LeaderEndpoint for Backlog {
 
 /// Returns the fetcher of a throttled move of `partitions` new replicas.
 fn moving(partitions: i32, isr: &[BrokerId], high_watermark: i64) -> Fetcher<Backlog> {
-    let config = Arc::new(LogConfig { flush_messages: i64::MAX, ..LogConfig::default() });
+    let config = LogConfig { flush_messages: i64::MAX, ..LogConfig::default() };
     let host = host(log_manager(&SimFs::new()), &config);
     let image = Arc::new(PartitionImage {
         replicas: vec![BrokerId(1), BrokerId(2)],
@@ -237,8 +237,13 @@ fn moving(partitions: i32, isr: &[BrokerId], high_watermark: i64) -> Fetcher<Bac
     let mailbox = Arc::new(Mailbox::default());
     for index in 0..partitions {
         let id = TopicPartition::new("orders", index);
-        let partition =
-            Partition::new(id, TOPIC_ID, Arc::clone(&host), Arc::clone(&image), Arc::clone(&config));
+        let partition = Partition::new(
+            id,
+            TOPIC_ID,
+            Arc::clone(&host),
+            Arc::clone(&image),
+            Arc::new(config.clone().into()),
+        );
         mailbox.follow(&partition, LeaderEpoch(0));
     }
     let leader = Backlog { high_watermark, ..Backlog::default() };
@@ -364,7 +369,7 @@ async fn follower_whose_log_starts_too_late_fetches_the_whole_log() {
                 TOPIC_ID,
                 host,
                 Arc::clone(&image),
-                Arc::clone(&config),
+                Arc::new(LogConfig::clone(&config).into()),
             )
         });
         let mut batch = BatchBuilder::new();
@@ -414,7 +419,8 @@ fn follower_forgets_its_transactions_if_it_may_have_diverged_below_the_leaders_s
         };
         let (logs, config) = (log_manager(&SimFs::new()), LogConfig::default());
         let log = logs.get_or_create(&id, TOPIC_ID, config.clone(), NOW).unwrap();
-        let partition = Partition::new(id, TOPIC_ID, host(logs, &config), Arc::new(image), Arc::new(config));
+        let partition =
+            Partition::new(id, TOPIC_ID, host(logs, &config), Arc::new(image), Arc::new(config.into()));
         let batch = BatchBuilder::new().with_leader_epoch(LeaderEpoch(written_in));
         let mut batch = batch.with_producer(ProducerId(1), ProducerEpoch(0), 0).transactional();
         batch.push(NOW.0, None, Some(b"x"), &[]);
@@ -470,7 +476,8 @@ async fn an_idle_log_that_is_condemned_without_a_metadata_change_is_discarded() 
         ..PartitionImage::default()
     };
     let log = logs.get_or_create(&id, TOPIC_ID, config.clone(), NOW).unwrap();
-    let partition = Partition::new(id, TOPIC_ID, host(logs, &config), Arc::new(image), Arc::new(config));
+    let partition =
+        Partition::new(id, TOPIC_ID, host(logs, &config), Arc::new(image), Arc::new(config.into()));
     let mailbox = Arc::new(Mailbox::default());
     mailbox.follow(&partition, LeaderEpoch(0));
     let mut fetcher = Fetcher::new(Silent, mailbox, || NOW, Duration::ZERO);

@@ -141,7 +141,7 @@ mod tests {
             ..Default::default()
         };
         let (id, host) = (TopicPartition::new("orders", 0), host(log_manager(&SimFs::new()), &config));
-        let partition = Partition::new(id, TOPIC_ID, host, Arc::new(image), Arc::new(config));
+        let partition = Partition::new(id, TOPIC_ID, host, Arc::new(image), Arc::new(config.into()));
         append(&partition, is_awaited);
         partition
     }

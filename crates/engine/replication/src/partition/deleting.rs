@@ -164,7 +164,7 @@ mod tests {
         batch.push(NOW.0, None, Some(b"x"), &[]);
         let batch = validate(&batch.build(), &ValidationRules::of(&config, true), NOW).unwrap();
         let (id, host) = (TopicPartition::new("orders", 0), host(log_manager(&SimFs::new()), &config));
-        let partition = Partition::new(id, TOPIC_ID, host, Arc::new(image), Arc::new(config));
+        let partition = Partition::new(id, TOPIC_ID, host, Arc::new(image), Arc::new(config.into()));
         partition.append_as_leader(&batch, false, NOW).unwrap();
         assert_eq!(partition.delete_records(None, NOW).unwrap(), Offset(1));
         Partition::store_log_starts([&partition]).unwrap();
@@ -181,7 +181,7 @@ mod tests {
     #[test]
     fn deletion_waits_for_the_minimum_number_of_replicas() {
         let partition = trimmed(FENCED, Vec::new());
-        partition.update_config(&Arc::new(LogConfig { min_insync_replicas: 2, ..LogConfig::default() }));
+        partition.settings.config.store(LogConfig { min_insync_replicas: 2, ..LogConfig::default() });
         assert_eq!(partition.low_watermark(), Some(Offset::NONE));
     }
 

@@ -146,7 +146,7 @@ impl Partition {
     /// Returns the rate at which this replica may fetch, if it is throttled and not in sync.
     pub(crate) fn follower_rate(&self) -> Option<Rate> {
         let (state, me) = (self.lock(), self.host.node_id);
-        let is_listed = state.throttles.follower.contains(self.id.partition, me);
+        let is_listed = self.settings.throttles.load().follower.contains(self.id.partition, me);
         let rate = self.host.throttles.follower.rate(is_listed, state.image.move_throttle(me));
         rate.filter(|_| !state.image.isr.contains(&me))
     }
@@ -166,18 +166,17 @@ impl Partition {
 
     /// Advances the high watermark and requests a flush if one is due.
     fn advance(&self, state: &mut State, of_leader: Offset, end: Offset) -> Option<Offset> {
-        let open = state.open.as_mut()?;
-        let Role::Follower { high_watermark: known, flush_messages, flush_requested_at } = &mut open.role
-        else {
+        let (flush_messages, open) = (state.config.flush_messages, state.open.as_mut()?);
+        let Role::Follower { high_watermark: known, flush_requested_at } = &mut open.role else {
             return None;
         };
         let new = high_watermark(*known, of_leader, end);
-        let is_due = *flush_requested_at < end && end.0 - flush_requested_at.0 >= *flush_messages;
+        let is_due = *flush_requested_at < end && end.0 - flush_requested_at.0 >= flush_messages;
         if is_due {
             *flush_requested_at = end;
             open.log.request_flush();
         }
-        let counts_durable = *flush_messages == 1;
+        let counts_durable = flush_messages == 1;
         if new != *known {
             *known = new;
             state.committed(new);
@@ -349,9 +348,7 @@ impl Partition {
         {
             return Err(PartitionError::NotReplica(self.host.node_id));
         }
-        if state.open.is_none() {
-            state.open = Some(self.open_log(&state, now)?);
-        }
+        self.ensure_open(&mut state, now)?;
         Ok(state)
     }
 }
@@ -401,7 +398,7 @@ mod tests {
             };
             let (id, config) = (TopicPartition::new("orders", 0), LogConfig::default());
             let host = host(log_manager(&SimFs::new()), &config);
-            let partition = Partition::new(id, TOPIC_ID, host, Arc::new(image), Arc::new(config));
+            let partition = Partition::new(id, TOPIC_ID, host, Arc::new(image), Arc::new(config.into()));
             let append = |(offset, epoch)| {
                 let mut batch = BatchBuilder::new()
                     .with_base_offset(Offset(offset))

@@ -11,7 +11,7 @@ use storage::log::{Log, LogSlice, StorageError};
 use storage::log_manager::{FutureLog, LogGone, ManagedLog};
 use timebase::Monotonic;
 
-use super::{Closed, Partition, PartitionError, State, failed};
+use super::{Closed, Partition, PartitionError, failed};
 use crate::follower::truncation_offset;
 use crate::leader::Event;
 
@@ -38,22 +38,13 @@ enum Next {
 }
 
 impl Partition {
-    /// Opens or creates the local log, whether or not this broker is the leader.
-    ///
-    /// # Errors
-    /// The partition is closed, has no replica here, or its log cannot be opened.
-    pub fn open_local(&self, now: Millis) -> Result<Arc<ManagedLog>, PartitionError> {
-        let mut state = self.lock();
-        Ok(Arc::clone(self.opened(&mut state, now)?))
-    }
-
     /// Copies up to about `max_bytes`, and at least one batch, to the future log in the other directory.
     ///
     /// # Errors
     /// The partition is closed or not moving, or a disk fails.
     pub fn copy_some(&self, max_bytes: usize, now: Millis) -> Result<Copied, PartitionError> {
         let log = self.open_local(now)?;
-        let future = self.future(&log, now)?;
+        let future = self.future(now)?;
         copy_round(&log, &future, max_bytes, now, (self.host.monotonic_clock)())
     }
 
@@ -64,8 +55,8 @@ impl Partition {
     /// Same as [`Self::copy_some`]. If the log becomes unusable, the partition goes offline.
     pub fn finish_move(&self, max_bytes: usize, now: Millis) -> Result<bool, PartitionError> {
         let mut state = self.lock();
-        let log = Arc::clone(self.opened(&mut state, now)?);
-        let future = self.future(&log, now)?;
+        let log = Arc::clone(&self.ensure_open(&mut state, now)?.log);
+        let future = self.future(now)?;
         let mut rounds = 0;
         while !copy_round(&log, &future, max_bytes, now, (self.host.monotonic_clock)())?.is_complete {
             rounds += 1;
@@ -73,8 +64,7 @@ impl Partition {
                 return Ok(false);
             }
         }
-        let config = log.lock()?.config().clone();
-        let replaced = self.host.log_manager.replace_by_future(&self.id, config, now);
+        let replaced = self.host.log_manager.replace_by_future(&self.id, self.settings.config.clone(), now);
         let new = match replaced {
             Ok(new) => new,
             Err(error) => {
@@ -95,25 +85,8 @@ impl Partition {
         Ok(true)
     }
 
-    fn future(&self, log: &ManagedLog, now: Millis) -> Result<Arc<FutureLog>, PartitionError> {
-        let config = log.lock()?.config().clone();
-        Ok(self.host.log_manager.open_future(&self.id, self.topic_id, &config, now)?)
-    }
-
-    fn opened<'a>(&self, state: &'a mut State, now: Millis) -> Result<&'a Arc<ManagedLog>, PartitionError> {
-        match state.closed {
-            Some(Closed::Deleted) => return Err(PartitionError::Deleted),
-            Some(Closed::Offline) => return Err(PartitionError::Offline),
-            Some(Closed::Hung) => return Err(PartitionError::Hung),
-            None if !state.image.replicas.contains(&self.host.node_id) => {
-                return Err(PartitionError::NotReplica(self.host.node_id));
-            }
-            None => {}
-        }
-        if state.open.is_none() {
-            state.open = Some(self.open_log(state, now)?);
-        }
-        Ok(&self.open_mut(state)?.log)
+    fn future(&self, now: Millis) -> Result<Arc<FutureLog>, PartitionError> {
+        Ok(self.host.log_manager.open_future(&self.id, self.topic_id, &self.settings.config.load(), now)?)
     }
 }
 

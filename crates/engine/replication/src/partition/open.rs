@@ -6,7 +6,7 @@ use std::sync::Arc;
 use model::{BrokerId, LeaderEpoch, Millis, Offset};
 use parking_lot::MutexGuard;
 use storage::fs::serving::{run_blocking, run_blocking_read};
-use storage::log::{LogConfig, StorageError};
+use storage::log::StorageError;
 use storage::log_manager::{LogGone, ManagedLog};
 use timebase::Monotonic;
 
@@ -25,7 +25,6 @@ pub(super) enum Role {
     Leader(Leader),
     Follower {
         high_watermark: Offset,
-        flush_messages: i64,
         /// Log end offset at the last flush request.
         flush_requested_at: Offset,
     },
@@ -59,10 +58,10 @@ impl OpenPartition {
 impl Partition {
     /// Applies the partition's metadata: its leader, replicas and ISR. Stale metadata is ignored.
     pub fn follow(&self, image: &Arc<PartitionImage>) {
-        let mut settings = self.stand_in.settings.lock();
-        if is_newer(image, &settings.image) {
-            settings.image = Arc::clone(image);
-            drop(settings);
+        let mut latest = self.stand_in.image.lock();
+        if is_newer(image, &latest) {
+            *latest = Arc::clone(image);
+            drop(latest);
             self.apply_image(&mut self.lock(), image);
         }
     }
@@ -114,8 +113,15 @@ impl Partition {
         self.apply_effects(state, effects);
     }
 
+    #[cold]
+    pub(super) fn config_changed(&self, state: &mut State) {
+        // Locking the log applies the change to it.
+        state.open.iter().for_each(|open| drop(open.log.lock()));
+        self.update_leader_config(state);
+    }
+
     /// Passes the current configuration to the leader state, if there is one.
-    pub(super) fn update_leader_config(&self, state: &mut State) {
+    fn update_leader_config(&self, state: &mut State) {
         let LeaderConfig { flush_messages, min_insync_replicas, .. } = self.leader_config(state);
         let Some(open) = &mut state.open else { return };
         let effects = open.step(Event::ConfigChanged { flush_messages, min_insync_replicas });
@@ -143,17 +149,44 @@ impl Partition {
         is_lost && !can_refetch && !log_manager.has_log(&self.id)
     }
 
-    pub(super) fn open_log(&self, state: &State, now: Millis) -> Result<OpenPartition, PartitionError> {
+    /// Opens or creates the local log, whether or not this broker is the leader.
+    ///
+    /// # Errors
+    /// The partition is closed, has no replica here, or its log cannot be opened.
+    pub fn open_local(&self, now: Millis) -> Result<Arc<ManagedLog>, PartitionError> {
+        Ok(Arc::clone(&self.ensure_open(&mut self.lock(), now)?.log))
+    }
+
+    /// Opens the log unless it is open. Requests and background work alike get a log this way.
+    #[inline]
+    pub(super) fn ensure_open<'a>(
+        &self,
+        state: &'a mut State,
+        now: Millis,
+    ) -> Result<&'a mut OpenPartition, PartitionError> {
+        if state.open.is_none() {
+            state.open = Some(self.open_log(state, now)?);
+        }
+        self.open_mut(state)
+    }
+
+    fn open_log(&self, state: &State, now: Millis) -> Result<OpenPartition, PartitionError> {
+        state.check_open()?;
+        if !state.image.replicas.contains(&self.host.node_id) {
+            return Err(PartitionError::NotReplica(self.host.node_id));
+        }
         if self.awaits_lost_log(state) {
             return Err(PartitionError::Offline);
         }
-        let config = LogConfig::clone(&state.config);
+        let config = self.settings.config.clone();
         let leader_config = self.leader_config(state);
         let log_manager = &self.host.log_manager;
         let opened =
             run_blocking_read(|| Ok(log_manager.get_or_create(&self.id, self.topic_id, config, now)));
         let would_block = |source| PartitionError::Storage(StorageError::Io { path: PathBuf::new(), source });
         let log = opened.map_err(would_block)??;
+        // The log may have stayed open while its topic was deleted and undeleted.
+        log.lock()?.update_config(self.settings.config.clone());
         if let Some(offset) = self.ordered_truncation(state) {
             let truncated =
                 run_blocking_read(|| Ok(truncate_for_mirror(&log, offset, state.leader_epoch(), now)));
@@ -203,8 +236,7 @@ fn role(
     let mut log = log.lock()?;
     if image.leader != Some(node_id) {
         let high_watermark = high_watermark.min(log.log_end_offset());
-        let flush_messages = config.flush_messages;
-        return Ok(Role::Follower { high_watermark, flush_messages, flush_requested_at: log.durable_end() });
+        return Ok(Role::Follower { high_watermark, flush_requested_at: log.durable_end() });
     }
     log.assign_epoch_start(image.leader_epoch.max(LeaderEpoch(0)));
     if image.leader_recovery_state == LeaderRecoveryState::Recovering {
@@ -263,7 +295,7 @@ mod tests {
     use bytes::Bytes;
     use model::{BatchBuilder, TopicPartition};
     use storage::epoch_cache::LeaderEpochCache;
-    use storage::log::{TieredConfig, TieredStart};
+    use storage::log::{LogConfig, TieredConfig, TieredStart};
     use storage::producer_state::ProducerState;
     use storage::sim_fs::SimFs;
     use storage::validate::{ValidationRules, validate};
@@ -283,8 +315,8 @@ mod tests {
         let replicas = vec![BrokerId(1), BrokerId(2)];
         let isr = replicas.clone();
         let image = PartitionImage { replicas, isr, leader: Some(leader), ..PartitionImage::default() };
-        let (id, config) = (TopicPartition::new("orders", 0), Arc::new(config.clone()));
-        Partition::new(id, TOPIC_ID, host(log_manager(fs), &config), Arc::new(image), config)
+        let (id, config) = (TopicPartition::new("orders", 0), config.clone());
+        Partition::new(id, TOPIC_ID, host(log_manager(fs), &config), Arc::new(image), Arc::new(config.into()))
     }
 
     #[test]
@@ -378,7 +410,7 @@ mod tests {
             ..PartitionImage::default()
         };
         let host = host(log_manager(&fs), &LogConfig::default());
-        let partition = Partition::new(id, TOPIC_ID, host, Arc::new(image), Arc::new(config));
+        let partition = Partition::new(id, TOPIC_ID, host, Arc::new(image), Arc::new(config.into()));
         let offsets = partition.offsets(LeaderEpoch::NONE, NOW).unwrap();
         assert_eq!((offsets.log_start_offset, offsets.local_log_start_offset), (Offset(20), Offset(100)));
     }

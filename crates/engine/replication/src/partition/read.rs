@@ -254,12 +254,10 @@ impl Partition {
         if state.closed.is_some() || !state.image.replicas.contains(&self.host.node_id) {
             return Err(PartitionError::NotReplica(self.host.node_id));
         }
-        if state.open.is_none() {
-            if !self.host.log_manager.has_log(&self.id) {
-                return Err(PartitionError::NotReplica(self.host.node_id));
-            }
-            state.open = Some(self.open_log(&state, now)?);
+        if state.open.is_none() && !self.host.log_manager.has_log(&self.id) {
+            return Err(PartitionError::NotReplica(self.host.node_id));
         }
+        self.ensure_open(&mut state, now)?;
         let read = self.read_open(&mut state, request)?;
         drop(state);
         read.verified()

@@ -66,9 +66,10 @@ impl Partition {
         let min_isr = usize::try_from(state.config.min_insync_replicas).unwrap_or(1);
         let is_excluded = !state.image.isr.contains(&replica.id)
             && self.host.brokers.directory_bars_from_isr(&state.image, replica.id, min_isr);
-        let is_listed = state.throttles.leader.contains(self.id.partition, self.host.node_id);
+        let throttles = self.settings.throttles.load();
+        let is_listed = throttles.leader.contains(self.id.partition, self.host.node_id);
         let rate = self.host.throttles.leader.rate(is_listed, state.image.move_throttle(replica.id));
-        let is_throttled = rate.is_some() || state.throttles.follower.contains(self.id.partition, replica.id);
+        let is_throttled = rate.is_some() || throttles.follower.contains(self.id.partition, replica.id);
         let is_eligible_leader = state.image.elr.contains(&replica.id);
         let open = self.open_mut(&mut state)?;
         let leader = open.leader().ok_or(PartitionError::Deleted)?;
@@ -145,15 +146,10 @@ impl Partition {
         if state.image.replicas.len() < 2 || self.check_leading(&state).is_err() {
             return;
         }
-        if state.open.is_none() {
-            // Open the log: followers that have never fetched lag too.
-            match self.open_log(&state, now) {
-                Ok(open) => state.open = Some(open),
-                Err(error) => {
-                    tracing::warn!(partition = %self.id, %error, "failed to open a log");
-                    return;
-                }
-            }
+        // Followers that have never fetched lag too.
+        if let Err(error) = self.ensure_open(&mut state, now) {
+            tracing::warn!(partition = %self.id, %error, "failed to open a log");
+            return;
         }
         let tick = Event::Tick { now: (self.host.monotonic_clock)() };
         let effects = state.open.as_mut().map(|open| open.step(tick)).unwrap_or_default();

@@ -11,8 +11,7 @@ use super::{Partition, offsets};
 pub struct PartitionStatus {
     pub log_start_offset: Offset,
     pub high_watermark: Offset,
-    /// For a log that is not open, the high watermark, which equals the log end offset after a clean
-    /// shutdown.
+    /// For a log that awaits its recovery, the high watermark.
     pub log_end_offset: Offset,
     /// 0 for a log that is not open.
     pub segment_count: usize,
@@ -35,13 +34,10 @@ impl Partition {
     pub fn leaderless_log(&self, partition_epoch: i32, now: Millis) -> Option<(LeaderEpoch, Range<Offset>)> {
         let mut state = self.lock();
         let is_current = state.image.partition_epoch == partition_epoch && state.image.leader.is_none();
-        if !is_current || state.closed.is_some() || !state.image.replicas.contains(&self.host.node_id) {
+        if !is_current {
             return None;
         }
-        if state.open.is_none() {
-            state.open = self.open_log(&state, now).ok();
-        }
-        let log = state.open.as_ref()?.log.lock().ok()?;
+        let log = self.ensure_open(&mut state, now).ok()?.log.lock().ok()?;
         let end = log.log_end_offset();
         // A log that retention has emptied still knows the epoch at its end. One that never had a record must not outrank others.
         let last_epoch = log.epoch_for_offset(Offset(end.0 - 1)).or_else(|| log.latest_epoch());
@@ -70,26 +66,16 @@ impl Partition {
                 size: LogSize::Known(log.size_bytes()),
             });
         }
+        let is_alone = state.image.replicas.len() == 1;
         drop(state);
         let closed = self.host.log_manager.closed(&self.id);
-        // Recovery after a crash opens a log before its partition uses it.
-        if closed.is_none()
-            && let Some(managed) = self.host.log_manager.get(&self.id)
-        {
-            let high_watermark = managed.high_watermark();
-            let log = managed.lock().ok()?;
-            return Some(PartitionStatus {
-                log_start_offset: log.log_start_offset(),
-                high_watermark: high_watermark.min(log.log_end_offset()),
-                log_end_offset: log.log_end_offset(),
-                segment_count: log.segment_count(),
-                size: LogSize::Known(log.size_bytes()),
-            });
-        }
+        let end = closed.as_ref().and_then(|log| log.log_end_offset);
+        let checkpointed = closed.as_ref().map_or(Offset(0), |log| log.high_watermark);
         Some(PartitionStatus {
             log_start_offset: closed.as_ref().map_or(Offset(0), |log| log.log_start_offset),
-            high_watermark: closed.as_ref().map_or(Offset(0), |log| log.high_watermark),
-            log_end_offset: closed.as_ref().map_or(Offset(0), |log| log.high_watermark),
+            // The sync at shutdown has committed all records of a single replica.
+            high_watermark: end.filter(|_| is_alone).unwrap_or(checkpointed),
+            log_end_offset: end.unwrap_or(checkpointed),
             segment_count: 0,
             size: closed.map_or(LogSize::Known(0), LogSize::OnDisk),
         })

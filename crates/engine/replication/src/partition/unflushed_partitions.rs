@@ -45,8 +45,8 @@ mod tests {
             leader: Some(BrokerId(1)),
             ..PartitionImage::default()
         };
-        let (id, config) = (TopicPartition::new("orders", 0), Arc::new(config));
-        let partition = Partition::new(id, TOPIC_ID, Arc::clone(&host), Arc::new(image), Arc::clone(&config));
+        let (id, settings) = (TopicPartition::new("orders", 0), Arc::new(config.clone().into()));
+        let partition = Partition::new(id, TOPIC_ID, Arc::clone(&host), Arc::new(image), settings);
         let mut batch = BatchBuilder::new();
         batch.push(NOW.0, None, Some(b"x"), &[]);
         let batch = validate(&batch.build(), &ValidationRules::of(&config, true), NOW).unwrap();

@@ -41,9 +41,10 @@ fn deleted_log_is_restored_although_a_late_report_has_named_its_directory() {
         [TopicRecord { name: "t".into(), topic_id: TOPIC_ID, ..Default::default() }.into(), partition.into()];
     let mut image = MetadataImage::default();
     image.apply(&records, Offset(1)).unwrap();
-    ReplicaManager::new(host(Arc::clone(&logs), &config)).load(&image);
+    let replicas = ReplicaManager::new(host(Arc::clone(&logs), &config));
+    replicas.load(&image);
     assert_eq!(logs.remove_deleted(), 0);
-    logs.retry_unreadable(&|_| Some((TOPIC_ID, config.clone())), NOW);
+    logs.retry_unreadable(&replicas, NOW);
     let log = logs.get_or_create(&id, TOPIC_ID, config, NOW).unwrap();
     assert_eq!(log.lock().unwrap().log_end_offset(), Offset(1));
 }
@@ -109,7 +110,7 @@ fn a_directory_is_reported_again_if_a_snapshot_hides_a_deletion_and_a_restore() 
     assert_eq!(logs.take_placements().len(), 1, "the new log");
 
     replicas.apply(&restored.delta_from(&before));
-    logs.retry_unreadable(&|_| Some((TOPIC_ID, config.clone())), NOW);
+    logs.retry_unreadable(&replicas, NOW);
     assert_eq!(logs.take_placements().len(), 1);
 }
 

@@ -15,6 +15,8 @@ use crate::location::{LOG_SUFFIX, parse_file_name};
 pub struct ClosedLog {
     pub log_start_offset: Offset,
     pub high_watermark: Offset,
+    /// `None` until a log that was not closed cleanly has been recovered.
+    pub log_end_offset: Option<Offset>,
     path: PathBuf,
 }
 
@@ -29,6 +31,7 @@ impl LogManager {
         Some(ClosedLog {
             path: entry.dir.path().join(dir_name(partition)),
             log_start_offset: entry.dir.log_start_offset(partition).unwrap_or(Offset(0)),
+            log_end_offset: entry.dir.recovery_point(partition).filter(|_| entry.dir.was_closed(partition)),
             high_watermark: entry.dir.high_watermark(partition),
         })
     }

@@ -33,6 +33,7 @@ use crate::log::{Log, OpenHint};
 use crate::moved_dir::{remove_log_dir, rename_dir, rename_or_remove};
 use crate::partition_metadata::{PARTITION_METADATA, load_topic_id};
 use crate::recovery::{Facts, Stop};
+use crate::shared_config::SharedConfig;
 
 /// The copy of a log that is moving to another directory.
 #[derive(Debug)]
@@ -310,7 +311,7 @@ impl LogManager {
     pub fn replace_by_future(
         &self,
         partition: &TopicPartition,
-        config: LogConfig,
+        config: impl Into<SharedConfig>,
         now: Millis,
     ) -> Result<Arc<ManagedLog>, LogManagerError> {
         let unknown = || LogManagerError::Unknown { path: PathBuf::from(dir_name(partition)) };

@@ -5,7 +5,6 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use log_config::LogConfig;
 use model::{Millis, TopicPartition, Uuid};
 
 use super::log_dir::LogDir;
@@ -20,6 +19,7 @@ use crate::moved_dir::{UNFINISHED_SUFFIX, rename_dir, rename_or_remove};
 use crate::partition_metadata::{PARTITION_METADATA, load_topic_id};
 use crate::recovery::Redundancy;
 use crate::reserve::{User, with_share_of};
+use crate::shared_config::SharedConfig;
 
 pub(super) const FILE_NAME_BYTES_MAX: usize = 255;
 /// A log's name is at least this long if [`LogManager::free_name`] has shortened it.
@@ -40,22 +40,21 @@ impl LogManager {
 
     /// Returns the log of `partition`, opening it from disk or creating it in the directory with the fewest
     /// logs if necessary. Files of an older topic with the same name are quarantined under a name that ends
-    /// in `-stray`, unless that topic can be undeleted. Does not wait for other logs.
+    /// in `-stray`, unless that topic can be undeleted. Does not wait for other logs. Only the log's owner may call this.
     ///
     /// # Errors
     /// The log's directory is offline, or the log fails to open. `Unreadable` is also returned for a while
     /// after a failure.
-    #[expect(clippy::needless_pass_by_value, reason = "callers build a configuration for this call")]
     pub fn get_or_create(
         &self,
         partition: &TopicPartition,
         topic_id: Uuid,
-        config: LogConfig,
+        config: impl Into<SharedConfig>,
         now: Millis,
     ) -> Result<Arc<ManagedLog>, LogManagerError> {
         self.check_readable(partition, topic_id, now)?;
         self.release_descriptors();
-        let log = self.find_or_open(partition, topic_id, &config, now);
+        let log = self.find_or_open(partition, topic_id, &config.into(), now);
         self.note_opening(partition, topic_id, log, now)
     }
 
@@ -63,7 +62,7 @@ impl LogManager {
         &self,
         partition: &TopicPartition,
         topic_id: Uuid,
-        config: &LogConfig,
+        config: &SharedConfig,
         now: Millis,
     ) -> Result<Arc<ManagedLog>, LogManagerError> {
         loop {
@@ -123,7 +122,7 @@ impl LogManager {
         state: &mut State,
         partition: &TopicPartition,
         topic_id: Uuid,
-        config: &LogConfig,
+        config: &SharedConfig,
         now: Millis,
     ) -> Result<(Arc<ManagedLog>, RecoveryReport), LogManagerError> {
         // Checked under the entry's lock, which `close` takes afterwards.
@@ -139,6 +138,7 @@ impl LogManager {
         });
         match &opened {
             Ok((log, _)) => {
+                log.activate();
                 *state = State::Open(Arc::clone(log));
                 let partition = partition.clone();
                 self.placed.lock().push(LogPlacement { partition, topic_id, dir: dir.id() });

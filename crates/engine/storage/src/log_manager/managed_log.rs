@@ -203,12 +203,13 @@ impl ManagedLog {
         &self.dir
     }
 
-    /// Locks and returns the log. Hold the guard only briefly.
+    /// Locks and returns the log, with its topic's current settings. Hold the guard only briefly.
     ///
     /// # Errors
     /// The log was deleted meanwhile.
     pub fn lock(&self) -> Result<LogGuard<'_>, LogGone> {
-        let log = MutexGuard::try_map(serving::lock(&self.log), Option::as_mut).map_err(|_| LogGone)?;
+        let mut log = MutexGuard::try_map(serving::lock(&self.log), Option::as_mut).map_err(|_| LogGone)?;
+        log.refresh_config();
         Ok(LogGuard { log, owner: self })
     }
 

@@ -12,6 +12,7 @@ use crate::journal::JournaledTail;
 use crate::location::LogLocation;
 use crate::log::{Log, MissingRecords, RecoveryReport};
 use crate::recovery::{Facts, Origin, Redundancy, Stop, Verdict};
+use crate::shared_config::SharedConfig;
 
 impl LogManager {
     /// Records what the cluster expects of a log on disk. It takes effect when the log is opened.
@@ -65,15 +66,16 @@ impl LogManager {
         entry: &Entry,
         partition: &TopicPartition,
         topic_id: Uuid,
-        config: &LogConfig,
+        shared: &SharedConfig,
         now: Millis,
     ) -> Result<(Arc<ManagedLog>, RecoveryReport), LogManagerError> {
+        let config = &*shared.load();
         let (dir, journaled) = (&entry.dir, entry.dir.journaled(partition));
         let failed = |source| LogManagerError::Log { partition: partition.clone(), source };
         let facts = gather_facts(entry, partition, topic_id, config, &journaled);
         let location = LogLocation::new(dir.fs_of_log(partition), dir.path().join(dir_name(partition)));
         let (mut log, report) =
-            Log::open_with(location, partition.clone(), topic_id, config.clone(), facts, &journaled, now)
+            Log::open_with(location, partition.clone(), topic_id, shared.clone(), facts, &journaled, now)
                 .map_err(failed)?;
         log.set_checkpointed(facts.is_checkpointed());
         let is_own = facts.origin == Origin::Own;
@@ -107,7 +109,6 @@ impl LogManager {
         if log.checkpoint_gaps() && !journaled.is_empty() {
             dir.settle(&*self.fs, partition);
         }
-        log.activate();
         Ok((log, report))
     }
 

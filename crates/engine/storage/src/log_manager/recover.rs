@@ -4,27 +4,26 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::thread;
 
-use log_config::LogConfig;
 use model::{Millis, TopicPartition, Uuid};
 use parking_lot::Mutex;
 use supervisor::Task;
 
 use super::log_dir::LogDir;
-use super::{Entry, LogManager, LogManagerError, State};
+use super::{Entry, LogManager, LogManagerError, LogOwners, State};
+use crate::fs::serving;
 use crate::log::RecoveryReport;
+use crate::shared_config::SharedConfig;
 
 type Unrecovered = Vec<(TopicPartition, Arc<Entry>)>;
-/// Looks up a partition's topic ID and configuration in the cluster metadata.
-pub(crate) type Known<'a> = dyn Fn(&TopicPartition) -> Option<(Uuid, LogConfig)> + Sync + 'a;
 
 impl LogManager {
-    /// Opens and thereby recovers every `known` log in the directories that were not shut down cleanly, with
+    /// Opens and thereby recovers every owned log in the directories that were not shut down cleanly, with
     /// `threads` threads per directory. A caller that needs a log meanwhile opens it itself, or waits only
     /// for that log. A log that cannot be opened is reported and left for its next user to retry.
     pub fn recover(
         &self,
         threads: usize,
-        known: &Known<'_>,
+        owners: &dyn LogOwners,
         now: Millis,
     ) -> Vec<(TopicPartition, RecoveryReport)> {
         let reports = Mutex::new(Vec::new());
@@ -35,7 +34,7 @@ impl LogManager {
                 let logs = Arc::new(Mutex::new(logs));
                 for _ in 0..count {
                     let (logs, reports) = (Arc::clone(&logs), &reports);
-                    let work = move || self.recover_some(&logs, known, now, reports);
+                    let work = move || self.recover_some(&logs, owners, now, reports);
                     let started = Task::isolated("recovery").spawn_scoped(scope, work);
                     if let Err(error) = started {
                         tracing::warn!(%error, "failed to start a recovery thread; recovery parallelism is reduced");
@@ -50,43 +49,44 @@ impl LogManager {
     fn recover_some(
         &self,
         logs: &Mutex<Unrecovered>,
-        known: &Known<'_>,
+        owners: &dyn LogOwners,
         now: Millis,
         reports: &Mutex<Vec<(TopicPartition, RecoveryReport)>>,
     ) {
         while !self.is_closing.load(Ordering::Acquire) {
-            let Some((partition, entry)) = logs.lock().pop() else { return };
-            self.release_descriptors();
-            match self.recover_one(&partition, &entry, known, now) {
-                Ok(None) => {}
-                Ok(Some(report)) => reports.lock().push((partition, report)),
-                Err(LogManagerError::Unreadable { .. } | LogManagerError::Closing) => {}
-                Err(error) => {
-                    let (topic, partition) = (&partition.topic, partition.partition);
-                    tracing::error!(%topic, partition, %error, "failed to recover a log");
-                }
+            let Some((partition, _)) = logs.lock().pop() else { return };
+            let Some((topic_id, config)) = owners.topic_of(&partition) else { continue };
+            if let Ok(report) = self.recover_one(&partition, topic_id, &config, now) {
+                owners.open(self, &partition, topic_id, now);
+                reports.lock().extend(report.map(|report| (partition, report)));
             }
         }
     }
 
-    fn recover_one(
+    /// Recovers a log that is closed and belongs to this topic, and leaves any other alone. Its owner must open it next. Errors are logged.
+    pub(super) fn recover_one(
         &self,
         partition: &TopicPartition,
-        entry: &Arc<Entry>,
-        known: &Known<'_>,
+        topic_id: Uuid,
+        config: &SharedConfig,
         now: Millis,
     ) -> Result<Option<RecoveryReport>, LogManagerError> {
-        // Call `known` before locking: it may wait for a thread that is waiting for this log.
-        let Some((topic_id, config)) = known(partition) else { return Ok(None) };
-        let mut state = entry.state.lock();
-        if !matches!(*state, State::Closed) {
-            return Ok(None);
-        }
+        let entry = self.logs.lock().get(partition).cloned();
+        let Some(entry) = entry.filter(|entry| entry.dir.is_responsive()) else { return Ok(None) };
+        self.release_descriptors();
+        let state = serving::lock_unless(&entry.state, || entry.dir.device().is_hung());
+        let Some(mut state) = state.filter(|state| matches!(**state, State::Closed)) else { return Ok(None) };
         let opened = self.is_of(&entry.dir, partition, topic_id).and_then(|is_its_own| {
-            let open = || self.open_entry(entry, &mut state, partition, topic_id, &config, now);
+            let open = || self.open_entry(&entry, &mut state, partition, topic_id, config, now);
             is_its_own.then(open).transpose()
         });
-        Ok(self.note_opening(partition, topic_id, opened, now)?.map(|(_, report)| report))
+        let opened = self.note_opening(partition, topic_id, opened, now).inspect_err(|error| {
+            if !matches!(error, LogManagerError::Unreadable { .. } | LogManagerError::Closing) {
+                let (topic, partition) = (&partition.topic, partition.partition);
+                tracing::error!(%topic, partition, %error, "failed to recover a log");
+            }
+        });
+        Ok(opened?.map(|(_, report)| report))
     }
 
     /// Marks each directory whose logs are all recovered, so that the next startup need not verify them

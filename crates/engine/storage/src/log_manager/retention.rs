@@ -5,6 +5,7 @@
 //! scans and opens a bounded number of logs and leaves the rest to the next pass.
 
 use std::io;
+use std::ops::Range;
 use std::path::Path;
 use std::sync::Arc;
 
@@ -12,8 +13,7 @@ use log_config::LogConfig;
 use model::{Millis, Offset, TopicPartition};
 
 use super::managed_log::ManagedLog;
-use super::recover::Known;
-use super::{Entry, LogManager, State, dir_name};
+use super::{Entry, LogManager, LogOwners, State, dir_name};
 use crate::flush::FlushTarget;
 use crate::fs::{Fs, Open, read_exact_at, remove_if_exists};
 use crate::location::{DELETED_SUFFIX, LOG_SUFFIX, TIME_INDEX_SUFFIX, parse_file_name};
@@ -54,13 +54,13 @@ pub(super) enum ClosedLogScan {
 }
 
 impl LogManager {
-    /// Enforces retention on every `known` log; see [`crate::Log::enforce_retention`]. Then writes the
+    /// Enforces retention on every owned log; see [`crate::Log::enforce_retention`]. Then writes the
     /// checkpoints if necessary, so that the files can be deleted.
     ///
     /// Only where this broker `leads` do records expire. A follower with a wrong clock would otherwise delete them everywhere once it leads.
     pub fn enforce_retention(
         &self,
-        known: &Known<'_>,
+        owners: &dyn LogOwners,
         leads: &dyn Fn(&TopicPartition) -> bool,
         now: Millis,
     ) -> RetentionPass {
@@ -76,7 +76,7 @@ impl LogManager {
             if !entry.dir.is_responsive() {
                 continue;
             }
-            let log = open.or_else(|| self.open_if_due(&partition, &entry, known, now, &mut pass));
+            let log = open.or_else(|| self.open_if_due(&partition, &entry, owners, now, &mut pass));
             let Some(log) = log else { continue };
             while log.responds() {
                 // If all records have expired, the log rolls and keeps the old segment's files open until they are synced.
@@ -103,7 +103,7 @@ impl LogManager {
         &self,
         partition: &TopicPartition,
         entry: &Entry,
-        known: &Known<'_>,
+        owners: &dyn LogOwners,
         now: Millis,
         pass: &mut RetentionPass,
     ) -> Option<Arc<ManagedLog>> {
@@ -111,7 +111,7 @@ impl LogManager {
         if seen == Some(ClosedLogScan::Empty) {
             return None;
         }
-        let (topic_id, config) = known(partition)?;
+        let topic = owners.topic_of(partition)?;
         let retention_scan = match seen {
             Some(retention_scan) => retention_scan,
             None if pass.scanned == SCANS_MAX => {
@@ -122,12 +122,13 @@ impl LogManager {
                 pass.scanned += 1;
                 let dir = entry.dir.path().join(dir_name(partition));
                 let log_start_offset = entry.dir.log_start_offset(partition).unwrap_or(Offset(0));
-                let retention_scan = ClosedLogScan::of(&*self.fs, &dir, log_start_offset);
+                let end = entry.dir.recovery_point(partition).unwrap_or(Offset(i64::MAX));
+                let retention_scan = ClosedLogScan::of(&*self.fs, &dir, log_start_offset..end);
                 *entry.retention_scan.lock() = Some(retention_scan);
                 retention_scan
             }
         };
-        if !retention_scan.is_due(&config, now) {
+        if !retention_scan.is_due(&topic.1.load(), now) {
             return None;
         }
         if pass.opened == OPENED_MAX {
@@ -135,13 +136,7 @@ impl LogManager {
             return None;
         }
         pass.opened += 1;
-        match self.get_or_create(partition, topic_id, config, now) {
-            Ok(log) => Some(log),
-            Err(error) => {
-                tracing::warn!(topic = %partition.topic, partition = partition.partition, %error, "failed to apply retention; expired segments are kept");
-                None
-            }
-        }
+        self.open_by_owner(owners, partition, &topic, now)
     }
 }
 
@@ -173,15 +168,15 @@ impl ManagedLog {
 
 impl ClosedLogScan {
     /// Scans a log's directory, and removes `.deleted` files left by an earlier process.
-    fn of(fs: &dyn Fs, dir: &Path, log_start_offset: Offset) -> Self {
-        Self::read(fs, dir, log_start_offset).unwrap_or_else(|error| match error.kind() {
+    fn of(fs: &dyn Fs, dir: &Path, offsets: Range<Offset>) -> Self {
+        Self::read(fs, dir, offsets).unwrap_or_else(|error| match error.kind() {
             io::ErrorKind::NotFound => Self::Empty,
             // Opening the log will report the error.
             _ => Self::Due,
         })
     }
 
-    fn read(fs: &dyn Fs, dir: &Path, log_start_offset: Offset) -> io::Result<Self> {
+    fn read(fs: &dyn Fs, dir: &Path, offsets: Range<Offset>) -> io::Result<Self> {
         let names = fs.read_dir(dir)?;
         let mut bases: Vec<Offset> = Vec::new();
         for name in &names {
@@ -196,14 +191,11 @@ impl ClosedLogScan {
         let path = |base: &Offset, suffix: &str| dir.join(format!("{:020}{suffix}", base.0));
         let Some(first) = bases.first() else { return Ok(Self::Empty) };
         let first_bytes = fs.file_len(&path(first, LOG_SUFFIX))?;
-        let Some(second) = bases.get(1) else {
-            if first_bytes == 0 {
-                return Ok(Self::Empty);
-            }
-            let last = last_timestamp(fs, &path(first, TIME_INDEX_SUFFIX))?;
-            return Ok(Self::segments(last, first_bytes, first_bytes));
-        };
-        if *second <= log_start_offset {
+        if bases.len() == 1 && first_bytes == 0 {
+            return Ok(Self::Empty);
+        }
+        // All records of the first segment are deleted.
+        if *bases.get(1).unwrap_or(&offsets.end) <= offsets.start {
             return Ok(Self::Due);
         }
         let sizes = bases.iter().map(|base| fs.file_len(&path(base, LOG_SUFFIX)));

@@ -340,7 +340,7 @@ fn a_directory_with_a_log_that_was_never_recovered_is_not_marked_clean() {
     logs.close(17);
     assert!(!fs.exists(&Path::new("/a").join(CLEAN_SHUTDOWN)));
     let logs = open(&fs, &["/a"]);
-    let reports = logs.recover(2, &|_| Some((id(7), LogConfig::default())), NOW);
+    let reports = logs.recover(2, &|_: &_| Some((id(7), LogConfig::default())), NOW);
     assert_eq!(reports.len(), 1);
     assert_eq!(logs.get(&partition("orders", 0)).unwrap().topic_id(), id(7));
     logs.close(18);

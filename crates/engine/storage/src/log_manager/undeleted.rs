@@ -158,7 +158,8 @@ impl LogManager {
                 match self.topic_id_in(&entry.dir.path().join(dir_name(partition))) {
                     Ok(Some(topic_id)) if is_kept(&topic_id) => {
                         // Opening the log replays the journal. The topic's configuration is gone, and the replay does not depend on it.
-                        self.open_log(entry, partition, topic_id, &LogConfig::default(), Millis(0)).map(drop)
+                        self.open_log(entry, partition, topic_id, &LogConfig::default().into(), Millis(0))
+                            .map(drop)
                     }
                     Ok(_) => return,
                     Err(error) => Err(error.into()),

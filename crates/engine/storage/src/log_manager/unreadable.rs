@@ -16,8 +16,7 @@ use model::{Millis, TopicPartition, Uuid};
 use parking_lot::Mutex;
 
 use super::managed_log::ManagedLog;
-use super::recover::Known;
-use super::{LogManager, LogManagerError, LogPlacement, State, dir_name};
+use super::{LogManager, LogManagerError, LogOwners, LogPlacement, State, dir_name};
 use crate::checkpoint::TextFileError;
 use crate::error::StorageError;
 use crate::fault::Fault;
@@ -232,16 +231,15 @@ impl LogManager {
         !self.unreadable.0.lock().is_empty()
     }
 
-    /// Retries the unreadable logs whose backoff has expired. Blocks on disk I/O. `known` is the same as for
-    /// [`LogManager::recover`].
-    pub fn retry_unreadable(&self, known: &Known<'_>, now: Millis) {
+    /// Retries the unreadable logs whose backoff has expired. Blocks on disk I/O.
+    pub fn retry_unreadable(&self, owners: &dyn LogOwners, now: Millis) {
         let attempts = self.unreadable.0.lock().clone();
         let has_searched = attempts.values().any(|last| matches!(last.search, Some(Search::Due(_))));
         for (partition, attempt) in attempts {
             let topic_id = attempt.topic_id;
-            let config = || known(&partition).filter(|(id, _)| *id == topic_id).map(|(_, config)| config);
+            let topic = || owners.topic_of(&partition).filter(|(id, _)| *id == topic_id);
             let may_open = match attempt.search {
-                _ if config().is_none() => {
+                _ if topic().is_none() => {
                     self.unreadable.forget(&partition, &attempt);
                     false
                 }
@@ -249,10 +247,10 @@ impl LogManager {
                 Some(search) => self.try_undelete(&partition, topic_id, search),
                 None => true,
             };
-            // The topic may have been deleted during the search. `get_or_create` records the result.
+            // The topic may have been deleted during the search.
             if may_open
-                && let Some(config) = config()
-                && self.get_or_create(&partition, topic_id, config, now).is_err()
+                && let Some(topic) = topic()
+                && self.open_by_owner(owners, &partition, &topic, now).is_none()
             {
                 // Only an open log reports its directory, so a transient error must not end the attempts.
                 self.was_unreadable(&partition, topic_id);

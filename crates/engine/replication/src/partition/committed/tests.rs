@@ -29,7 +29,7 @@ fn image(replicas: &[i32], isr: &[i32], epoch: i32) -> PartitionImage {
 fn partition(image: PartitionImage) -> Arc<Partition> {
     let config = LogConfig { min_insync_replicas: 2, flush_messages: i64::MAX, ..LogConfig::default() };
     let host = host(log_manager(&SimFs::new()), &config);
-    Partition::new(TopicPartition::new("orders", 0), TOPIC_ID, host, Arc::new(image), Arc::new(config))
+    Partition::new(TopicPartition::new("orders", 0), TOPIC_ID, host, Arc::new(image), Arc::new(config.into()))
 }
 
 fn append(partition: &Partition) -> Result<(LeaderEpoch, Offset), PartitionError> {

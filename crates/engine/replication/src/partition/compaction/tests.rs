@@ -86,7 +86,7 @@ impl Replica {
         let image =
             PartitionImage { replicas, isr, leader: Some(BrokerId(leader)), ..PartitionImage::default() };
         let (id, host) = (TopicPartition::new("keys", 0), host(log_manager(&fs), &config()));
-        Self { fs, partition: Partition::new(id, TOPIC_ID, host, Arc::new(image), Arc::new(config())) }
+        Self { fs, partition: Partition::new(id, TOPIC_ID, host, Arc::new(image), Arc::new(config().into())) }
     }
 
     fn write(&self, key: u8, value: Option<&[u8]>) {

@@ -31,7 +31,7 @@ fn leader() -> Arc<Partition> {
     batch.push(NOW.0, None, Some(&[7; RATE / 20]), &[]);
     let batch = validate(&batch.build(), &ValidationRules::of(&config, true), NOW).unwrap();
     let (id, host) = (TopicPartition::new("orders", 0), host(log_manager(&SimFs::new()), &config));
-    let partition = Partition::new(id, TOPIC_ID, host, Arc::new(image), Arc::new(config));
+    let partition = Partition::new(id, TOPIC_ID, host, Arc::new(image), Arc::new(config.into()));
     for _ in 0..250 {
         partition.append_as_leader(&batch, false, NOW).unwrap();
     }

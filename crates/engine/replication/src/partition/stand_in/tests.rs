@@ -2,6 +2,7 @@ use std::sync::mpsc::channel;
 use std::thread;
 
 use model::{BatchBuilder, BrokerId, LeaderEpoch, TopicPartition};
+use storage::LogConfig;
 use storage::sim_fs::SimFs;
 use storage::validate::{ValidationRules, validate};
 
@@ -19,7 +20,8 @@ fn an_append_that_hangs_blocks_nobody_and_the_partition_catches_up_afterwards() 
     batch.push(NOW.0, None, Some(b"x"), &[]);
     let batch = validate(&batch.build(), &ValidationRules::of(&config, true), NOW).unwrap();
     let (id, host) = (TopicPartition::new("orders", 0), host(log_manager(&fs), &config));
-    let partition = Partition::new(id, TOPIC_ID, host, Arc::new(image.clone()), Arc::new(config.clone()));
+    let partition =
+        Partition::new(id, TOPIC_ID, host, Arc::new(image.clone()), Arc::new(config.clone().into()));
     let append = || partition.append_as_leader(&batch, false, NOW);
     append().unwrap();
 
@@ -40,7 +42,7 @@ fn an_append_that_hangs_blocks_nobody_and_the_partition_catches_up_afterwards() 
         assert!(matches!(waiting.join().unwrap(), Err(PartitionError::Hung)));
         let (leader, leader_epoch) = (Some(BrokerId(2)), LeaderEpoch(1));
         partition.follow(&Arc::new(PartitionImage { leader, leader_epoch, partition_epoch: 1, ..image }));
-        partition.update_config(&Arc::new(LogConfig { retention_ms: 7, ..config }));
+        partition.settings.config.store(LogConfig { retention_ms: 7, ..config });
         assert!(matches!(append(), Err(PartitionError::NotLeader { .. })));
         assert_eq!(partition.followed_leader(), Some((BrokerId(2), leader_epoch)));
         drop(release);

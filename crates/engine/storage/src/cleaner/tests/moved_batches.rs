@@ -54,7 +54,7 @@ fn scrub(world: &World) -> Vec<(i64, i64)> {
     let scrubber = Scrubber::load(Arc::clone(&world.manager), Arc::clone(world.log.dir()));
     let known = (world.log.topic_id(), world.config.clone());
     scrubber.run_pass(&*world.pace);
-    scrubber.examine_suspects(&|_| Some(known.clone()), &*world.pace);
+    scrubber.examine_suspects(&|_: &_| Some(known.clone()), &*world.pace);
     world.log.lock().unwrap().damage().iter().map(|it| (it.from.0, it.to.0)).collect()
 }
 

@@ -35,7 +35,7 @@ fn the_second_topic_is_offline_until_the_first_is_deleted() {
     assert!(placed.iter().any(|log| log.partition == second && log.dir == Uuid::LOST_DIR));
     assert!(!logs.delete_later(&second), "deleting it must not touch the other topic's files");
     delete(&logs, &first);
-    logs.retry_unreadable(&|_| Some((id(9), LogConfig::default())), Millis(NOW.0 + 60_000));
+    logs.retry_unreadable(&|_: &_| Some((id(9), LogConfig::default())), Millis(NOW.0 + 60_000));
     assert_eq!((logs.partitions(), logs.dirs()[0].log_count()), (vec![second], 1));
 }
 

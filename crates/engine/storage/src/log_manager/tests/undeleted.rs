@@ -219,7 +219,7 @@ fn deleted_twice(fs: &SimFs, tp: &TopicPartition) -> LogManager {
 }
 
 fn restored_end(logs: &LogManager, tp: &TopicPartition, topic_id: u128) -> Offset {
-    logs.retry_unreadable(&|_| Some((id(topic_id), LogConfig::default())), NOW);
+    logs.retry_unreadable(&|_: &_| Some((id(topic_id), LogConfig::default())), NOW);
     create(logs, tp, topic_id).lock().unwrap().log_end_offset()
 }
 
@@ -319,7 +319,9 @@ fn a_failed_operation_costs_neither_topic_its_records() {
         for (topic, other, offsets) in [(7, 8, 1..3), (8, 7, 0..1), (7, 8, 1..3)] {
             let restore = |logs: &LogManager| {
                 logs.schedule_undelete(std::slice::from_ref(&tp), id(topic));
-                (0..2).for_each(|_| logs.retry_unreadable(&|_| Some((id(topic), LogConfig::default())), NOW));
+                (0..2).for_each(|_| {
+                    logs.retry_unreadable(&|_: &_| Some((id(topic), LogConfig::default())), NOW);
+                });
             };
             logs.keep_deleted(id(other));
             logs.delete_later(&tp);

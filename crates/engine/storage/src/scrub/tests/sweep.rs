@@ -149,7 +149,7 @@ impl Case {
                 Ok(view) => return Some((view, log.dir().found_damage().count > 0)),
                 Err(error) => log.check_disk(&error),
             }
-            scrubber.examine_suspects(&|_| Some((log.topic_id(), self.config.clone())), &Fixed);
+            scrubber.examine_suspects(&|_: &_| Some((log.topic_id(), self.config.clone())), &Fixed);
             for damage in scrubber.damaged_logs().into_iter().flat_map(|(_, damage)| damage) {
                 match repair(log, damage.segment, &mut |_| Ok(Some(Box::new(copy))), &Fixed) {
                     // The broker copies the whole log again.
@@ -321,7 +321,7 @@ fn giving_up_a_marker_keeps_the_outcome_of_its_transaction() {
         fs.flip_bits(Path::new(&format!("/a/t-0/{:020}.log", segment.0)), position + 16, 1).unwrap();
         let scrubber = Scrubber::load(Arc::clone(&logs), Arc::clone(log.dir()));
         scrubber.run_pass(&Fixed);
-        scrubber.examine_suspects(&|_| Some((log.topic_id(), case.config.clone())), &Fixed);
+        scrubber.examine_suspects(&|_: &_| Some((log.topic_id(), case.config.clone())), &Fixed);
         repair(&log, segment, &mut |_| Ok(None), &Fixed).unwrap();
 
         let mut batch = Vec::new();

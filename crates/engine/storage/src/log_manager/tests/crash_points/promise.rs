@@ -66,7 +66,7 @@ impl Promise {
     pub(super) fn reopen(&self, logs: &LogManager, config: &LogConfig) -> Result<Arc<ManagedLog>, String> {
         if self.is_restorable && !logs.has_log(&subject()) {
             logs.schedule_undelete(&[subject()], id(7));
-            logs.retry_unreadable(&|_| Some((id(7), config.clone())), Millis(NOW.0 + 1));
+            logs.retry_unreadable(&|_: &_| Some((id(7), config.clone())), Millis(NOW.0 + 1));
             logs.allow_empty_restart(&subject());
         }
         logs.get_or_create(&subject(), id(7), config.clone(), NOW).map_err(|error| error.to_string())

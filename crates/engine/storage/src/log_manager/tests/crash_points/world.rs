@@ -270,7 +270,7 @@ impl World {
         }
         drop(promise);
         self.logs.enforce_retention(
-            &|tp| (*tp == subject()).then(|| (id(7), config.clone())),
+            &|tp: &model::TopicPartition| (*tp == subject()).then(|| (id(7), config.clone())),
             &|_| true,
             NOW,
         );

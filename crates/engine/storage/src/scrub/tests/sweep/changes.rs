@@ -57,7 +57,7 @@ fn a_truncation_waits_for_the_repair_of_a_transaction_index() {
     harm(&fs, &path, how);
     assert!(log.truncate_to(Offset(*OFFSETS.end())).is_err());
     let scrubber = Scrubber::load(Arc::clone(&logs), Arc::clone(log.dir()));
-    scrubber.examine_suspects(&|_| Some((log.topic_id(), case.config.clone())), &Fixed);
+    scrubber.examine_suspects(&|_: &_| Some((log.topic_id(), case.config.clone())), &Fixed);
     log.truncate_to(Offset(*OFFSETS.end())).unwrap();
     assert_eq!(aborted(&log), expected[..expected.len() - 1]);
 }
@@ -188,7 +188,7 @@ fn deleted(case: &Case, is_open: bool) -> (SimFs, PathBuf) {
 
 fn undelete(logs: &Arc<LogManager>) {
     logs.schedule_undelete(&[TopicPartition::new("t", 0)], TOPIC_ID);
-    logs.retry_unreadable(&|_| Some((TOPIC_ID, Case::new(false).config)), NOW);
+    logs.retry_unreadable(&|_: &_| Some((TOPIC_ID, Case::new(false).config)), NOW);
 }
 
 #[test]

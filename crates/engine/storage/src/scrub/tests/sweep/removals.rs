@@ -19,7 +19,7 @@ fn remove_segment(fs: &SimFs, base: Offset) {
 
 fn examine(case: &Case, logs: &Arc<LogManager>, log: &ManagedLog) {
     let scrubber = Scrubber::load(Arc::clone(logs), Arc::clone(log.dir()));
-    scrubber.examine_suspects(&|_| Some((TOPIC_ID, case.config.clone())), &Fixed);
+    scrubber.examine_suspects(&|_: &_| Some((TOPIC_ID, case.config.clone())), &Fixed);
 }
 
 /// Returns whether the record at `offset` is aborted, or `None` if the log refuses to say.
