@@ -177,9 +177,7 @@ impl LogCleaning {
             }
             self.cleaner.update_options(settings.options);
             self.throttle.set_limit(settings.bytes_per_second);
-            let cleaned = self.cleaner.clean_filthiest(self);
-            self.cleaner.remove_replaced_files(clock::monotonic());
-            match cleaned {
+            match self.cleaner.clean_filthiest(self) {
                 Some(cleaned) => self.note(index, &cleaned),
                 None => self.sleep_backoff(index),
             }

@@ -10,6 +10,7 @@ use node::{Node, clock};
 use storage::log_manager::RetentionPass;
 use storage::retention_clock::RetentionClock;
 use supervisor::Task;
+use tokio::task::JoinHandle;
 
 /// Interval between retention passes while some logs are still unchecked.
 const INCOMPLETE_PASS_INTERVAL: Duration = Duration::from_secs(1);
@@ -56,21 +57,19 @@ impl Retention {
         }
     }
 
-    /// Flushes logs whose `flush.ms` has expired and removes the files of deleted segments, until the broker
+    /// Flushes logs whose `flush.ms` has expired and drains the deletion queue, until the broker
     /// stops.
     pub(crate) async fn maintain_files(self: Arc<Self>) {
         let wait = self.duration(keys::LOG_FLUSH_SCHEDULER_INTERVAL_MS).min(FILES_INTERVAL_MAX);
+        let mut removal = None;
         while self.sleep(wait).await {
             self.node.log_manager.flush_overdue(clock::monotonic());
-            if self.node.log_manager.has_old_files() {
+            // Removing a large log takes seconds, which must not delay the flushes.
+            if self.node.log_manager.has_old_files() && removal.as_ref().is_none_or(JoinHandle::is_finished) {
                 let log_manager = Arc::clone(&self.node.log_manager);
-                // What cannot be removed is logged where it happens.
-                drop(
-                    file_work::begin(Task::restarted("log-files"), move || {
-                        log_manager.remove_old_files(clock::monotonic())
-                    })
-                    .await,
-                );
+                let log_delay_ms = self.node.live.broker_number(keys::LOG_SEGMENT_DELETE_DELAY_MS);
+                let remove = move || log_manager.remove_old_files(clock::monotonic(), log_delay_ms);
+                removal = Some(file_work::begin(Task::restarted("log-files"), remove));
             }
         }
     }

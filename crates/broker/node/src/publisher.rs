@@ -7,7 +7,6 @@
 mod topic_events;
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use config::{CordonedLogDirs, DynamicBrokerConfigs, keys};
 use controller::ImagePublisher;
@@ -15,7 +14,7 @@ use metadata::{
     ConfigResourceKind, METADATA_VERSION, MetadataDelta, MetadataImage, MetadataVersion, Mirror, TableState,
     TopicImage,
 };
-use model::{BrokerId, clamp};
+use model::BrokerId;
 use network::file_work;
 use network::limits::ConnectionRegistry;
 use parking_lot::Mutex;
@@ -76,7 +75,7 @@ impl BrokerPublisher {
     fn load(&self, image: &MetadataImage) {
         image.deleted_topics().for_each(|deleted| self.log_manager.keep_deleted(deleted.topic.id));
         if self.replicas.load(image) {
-            self.remove_deleted_later(self.delete_delay());
+            self.finish_deletions();
         }
         self.live.client_quotas.update(image);
         self.update_connection_limits(image);
@@ -91,13 +90,10 @@ impl BrokerPublisher {
         kept.for_each(|topic| self.log_manager.keep_deleted(topic.id));
         self.update_configs(before, image, delta);
         if self.replicas.apply(delta) {
-            self.remove_deleted_later(self.delete_delay());
+            self.finish_deletions();
         }
-        let mut gone = delta.topics_gone.iter().filter(|topic| !may_return(topic)).peekable();
-        if gone.peek().is_some() {
-            gone.for_each(|topic| self.log_manager.release_deleted(topic.id));
-            self.remove_deleted_later(Duration::ZERO);
-        }
+        let purged = delta.topics_gone.iter().filter(|topic| !may_return(topic));
+        purged.for_each(|topic| self.log_manager.release_deleted(topic.id));
         let has_changed = |kind| delta.configs_changed.iter().any(|resource| resource.kind == kind);
         if delta.features_changed || has_changed(ConfigResourceKind::Broker) {
             self.update_cordons(image);
@@ -180,21 +176,9 @@ impl BrokerPublisher {
         }
     }
 
-    /// Returns the delay before the files of a reassigned replica are removed. A deleted topic's files stay for as long
-    /// as it can be undeleted.
-    fn delete_delay(&self) -> Duration {
-        clamp::timeout(self.live.broker_number(keys::LOG_SEGMENT_DELETE_DELAY_MS))
-    }
-
-    fn remove_deleted_later(&self, delay: Duration) {
+    /// Renames the deleted logs in the background, which queues them for removal.
+    fn finish_deletions(&self) {
         let log_manager = Arc::clone(&self.log_manager);
-        const TASK: Task = Task::isolated("log-deletion");
-        TASK.spawn(async move {
-            let renaming = Arc::clone(&log_manager);
-            drop(file_work::begin(TASK, move || renaming.finish_deletions()).await);
-            tokio::time::sleep(delay).await;
-            // The result is ignored: the next start finds any leftovers.
-            drop(file_work::begin(TASK, move || log_manager.remove_deleted()).await);
-        });
+        file_work::begin(Task::isolated("log-deletion"), move || log_manager.finish_deletions());
     }
 }

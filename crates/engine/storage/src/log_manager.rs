@@ -7,7 +7,7 @@
 //! the last flush.
 //!
 //! ```text
-//!            get_or_create        delete_later      finish_deletions         remove_deleted
+//!            get_or_create        delete_later      finish_deletions        remove_old_files
 //! (on disk) ───────────────▶ open ─────▶ (not found) ─────▶ …-delete ───────────────────▶ gone
 //! ```
 //!
@@ -18,6 +18,7 @@ mod changes;
 mod closed;
 mod closing;
 mod deletion_marker;
+mod deletion_queue;
 mod deletions;
 mod duplicates;
 mod future_dir;
@@ -27,7 +28,6 @@ mod logs;
 mod lost_files;
 mod maintenance;
 mod managed_log;
-mod old_files;
 mod open_log;
 mod owners;
 mod recover;
@@ -38,7 +38,7 @@ mod tiered;
 mod undeleted;
 mod unreadable;
 
-use std::collections::{BTreeMap, HashMap, HashSet};
+use std::collections::{BTreeMap, HashMap};
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -57,13 +57,13 @@ pub use crate::recovery::Redundancy;
 use crate::reserve::{ReservedFs, User};
 use active_logs::ActiveLogs;
 pub use closed::ClosedLog;
+use deletion_queue::DeletionQueue;
 use deletions::Deletions;
 use duplicates::Duplicates;
 pub use future_log::FutureLog;
 pub use log_dir::{CLEAN_SHUTDOWN, FoundDamage, LOCK_FILE, LogDir, QUORUM_MEMBER, RESTORED, is_of_kafka};
 pub(crate) use log_dir::{IDENTITY, Suspicion};
 pub use managed_log::{LogGone, LogGuard, LogListener, ManagedLog};
-use old_files::OldFiles;
 pub use owners::LogOwners;
 use retention::ClosedLogScan;
 pub use retention::RetentionPass;
@@ -157,15 +157,12 @@ pub struct LogManager {
     preferred_dirs: Mutex<HashMap<TopicPartition, Arc<LogDir>>>,
     /// Deleted logs whose directories have not been renamed yet.
     deletions: Deletions,
-    /// Directories with the suffix `-delete` that still exist.
-    deleted: Mutex<Vec<PathBuf>>,
+    deleted: DeletionQueue,
     /// Deleted topics that can still be undeleted, whose directories are therefore kept.
     kept: Mutex<KeptTopics>,
     unreadable: Unreadable,
     /// Logs that are served although they have lost records.
     missing: Mutex<BTreeMap<TopicPartition, MissingRecords>>,
-    /// Files with the suffix `.deleted`.
-    old_files: OldFiles,
     active_logs: Arc<ActiveLogs<ManagedLog>>,
     /// Held by the thread that syncs logs to free descriptors.
     releasing: Mutex<()>,
@@ -243,11 +240,11 @@ impl LogManager {
             .collect();
         let fs = ReservedFs::over(&fs, reserves.into_values().collect(), User::Metadata);
         let (mut logs, mut duplicates) = (HashMap::new(), Duplicates::new());
-        let mut deleted = Vec::new();
+        let deleted = DeletionQueue::default();
         for dir in &dirs {
             for name in dir.names() {
                 if name.ends_with(DELETE_SUFFIX) {
-                    deleted.push(dir.path().join(name));
+                    deleted.add_log(dir.path().join(name));
                 } else if let Some(partition) = parse_dir_name(name) {
                     let entry = Arc::new(Entry::new(Arc::clone(dir), State::Closed));
                     dir.add_log(&partition)?;
@@ -257,10 +254,9 @@ impl LogManager {
                 }
             }
         }
-        let (logs, deleted) = (Mutex::new(logs), Mutex::new(deleted));
+        let (logs, has_flush_times) = (Mutex::new(logs), AtomicBool::new(false));
         let (placed, is_closing) = (Mutex::default(), AtomicBool::new(false));
         let (futures, preferred_dirs) = (Mutex::default(), Mutex::default());
-        let (old_files, has_flush_times) = (OldFiles::default(), AtomicBool::new(false));
         let manager = Self {
             fs,
             cluster_id,
@@ -276,7 +272,6 @@ impl LogManager {
             kept: Mutex::default(),
             unreadable: Unreadable::default(),
             missing: Mutex::default(),
-            old_files,
             active_logs: Arc::default(),
             releasing: Mutex::default(),
             has_flush_times,
@@ -290,10 +285,6 @@ impl LogManager {
             manager.make_room();
         }
         Ok(manager)
-    }
-
-    pub(crate) fn fs(&self) -> &dyn Fs {
-        &*self.fs
     }
 
     #[must_use]
@@ -368,43 +359,9 @@ impl LogManager {
     pub fn make_room(&self) {
         self.kept.lock().release_deleted();
         self.remove_deleted();
-        self.remove_old_files(Monotonic(i64::MAX));
+        self.remove_old_files(Monotonic(i64::MAX), 0);
         let refusing = self.dirs.iter().chain(&self.metadata_dir).filter(|dir| dir.refuses_records());
         refusing.filter(|dir| !dir.is_offline()).for_each(|dir| dir.refill_reserve());
-    }
-
-    /// Removes the files of deleted logs, except those kept for undeleting, and returns the number of logs
-    /// removed. Too slow for a serving thread.
-    pub fn remove_deleted(&self) -> usize {
-        self.finish_deletions();
-        // The kept ones stay listed throughout, because a restore may be searching for them.
-        let listed = self.deleted.lock().clone();
-        let released: HashSet<PathBuf> = listed.into_iter().filter(|path| !self.is_kept(path)).collect();
-        let doomed: Vec<PathBuf> =
-            self.deleted.lock().extract_if(.., |path| released.contains(path)).collect();
-        for dir in self
-            .dirs
-            .iter()
-            .filter(|dir| dir.is_responsive() && doomed.iter().any(|path| path.starts_with(dir.path())))
-        {
-            // A state without any directory looks like a lost log. Even so, a full disk needs the space.
-            dir.forget_all_durably(&*self.fs).unwrap_or_else(|error| dir.failed(&error.into()));
-        }
-        let mut removed = 0;
-        for path in doomed {
-            match self.fs.remove_dir_all(&path) {
-                Ok(()) => removed += 1,
-                Err(error) if error.kind() == io::ErrorKind::NotFound => {}
-                // The next startup finds the directory again.
-                Err(error) => {
-                    tracing::warn!(path = %path.display(), %error, "failed to remove the files of a deleted log");
-                }
-            }
-        }
-        if removed > 0 {
-            self.fs.file_cache().close_idle();
-        }
-        removed
     }
 
     /// Returns the open logs, excluding those that are still being opened and those on a hung disk.

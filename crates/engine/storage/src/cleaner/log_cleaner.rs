@@ -1,7 +1,6 @@
 //! Chooses the next log to compact, tracks each log's progress, and skips logs whose compaction failed.
 
 use std::collections::{HashMap, HashSet};
-use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -84,8 +83,6 @@ pub struct LogCleaner {
 struct State {
     in_progress: HashSet<TopicPartition>,
     failed_logs: HashMap<TopicPartition, FailedLog>,
-    /// Files of replaced segments, and when they may be deleted.
-    pending_deletes: Vec<(Monotonic, Vec<PathBuf>)>,
     report: CleanerReport,
 }
 
@@ -134,19 +131,6 @@ impl LogCleaner {
         let cleaned = self.clean(&log, candidate, pace);
         self.state.lock().in_progress.remove(log.partition());
         cleaned
-    }
-
-    /// Removes the files of replaced segments whose deletion delay has expired.
-    pub fn remove_replaced_files(&self, now: Monotonic) {
-        let due: Vec<_> = self.state.lock().pending_deletes.extract_if(.., |(at, _)| *at <= now).collect();
-        for path in due.into_iter().flat_map(|(_, paths)| paths) {
-            match self.logs.fs().remove_file(&path) {
-                Err(error) if error.kind() != io::ErrorKind::NotFound => {
-                    tracing::warn!(path = %path.display(), %error, "failed to delete a file that compaction replaced");
-                }
-                _ => {}
-            }
-        }
     }
 
     /// Returns the log with the largest dirty ratio among those due for compaction. An overdue log needs no
@@ -232,16 +216,10 @@ impl LogCleaner {
             seed: self.seed,
         };
         let started = pace.monotonic();
-        let mut run = Run::new(log, run_options, pace);
+        let mut run = Run::new(&self.logs, log, run_options, pace);
         let rewriting = log.rewriting.lock();
         let outcome = run.clean(&candidate);
         drop(rewriting);
-        let pending_deletes = std::mem::take(&mut run.pending_deletes);
-        if !pending_deletes.is_empty() {
-            let delay = log.lock().map_or(0, |log| log.config().file_delete_delay_ms);
-            let due = pace.monotonic().plus_ms(delay);
-            self.state.lock().pending_deletes.push((due, pending_deletes));
-        }
         let noted = outcome.and_then(|RunOutcome { end_offset, stats }| {
             log.note_cleaned(end_offset)?;
             Ok(CleanedLog {

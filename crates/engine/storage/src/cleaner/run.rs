@@ -2,8 +2,6 @@
 
 mod key_scan;
 
-use std::path::PathBuf;
-
 use log_config::{LogConfig, TopicCompression};
 use model::{Millis, Offset, clamp};
 
@@ -15,8 +13,8 @@ use super::swap::{end_of, swap};
 use super::transactions::Transactions;
 use super::{CleanError, Pace};
 use crate::location::CLEANED_SUFFIX;
-use crate::log::{Candidate, CleaningPlan, SealedFile, SegmentShape};
-use crate::log_manager::ManagedLog;
+use crate::log::{Candidate, CleaningPlan, PendingDeletion, SealedFile, SegmentShape};
+use crate::log_manager::{LogManager, ManagedLog};
 
 /// I/O and record statistics of a run.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
@@ -52,21 +50,24 @@ pub(super) struct RunOutcome {
 
 /// A run in progress.
 pub(super) struct Run<'a> {
+    logs: &'a LogManager,
     pub(super) log: &'a ManagedLog,
     pub(super) options: RunOptions,
     pub(super) pace: &'a dyn Pace,
     pub(super) now: Millis,
     pub(super) stats: RunStats,
-    /// Files to be removed later.
-    pub(super) pending_deletes: Vec<PathBuf>,
     pub(super) window: Window,
 }
 
 impl<'a> Run<'a> {
-    pub(super) fn new(log: &'a ManagedLog, options: RunOptions, pace: &'a dyn Pace) -> Self {
+    pub(super) fn new(
+        logs: &'a LogManager,
+        log: &'a ManagedLog,
+        options: RunOptions,
+        pace: &'a dyn Pace,
+    ) -> Self {
         let window = Window::new(options.read_bytes);
-        let (stats, pending_deletes) = (RunStats::default(), Vec::new());
-        Self { log, options, pace, now: pace.now(), stats, pending_deletes, window }
+        Self { logs, log, options, pace, now: pace.now(), stats: RunStats::default(), window }
     }
 
     /// # Errors
@@ -132,13 +133,9 @@ impl<'a> Run<'a> {
         }
         let new = output.finish(&filter.transactions.take_kept())?;
         self.stats.bytes_written += new.size;
-        self.pending_deletes.append(&mut swap(
-            self.log,
-            group,
-            &new,
-            std::mem::replace(&mut filter.removed_below, Offset(0)),
-            self.pace,
-        )?);
+        let removed_below = std::mem::replace(&mut filter.removed_below, Offset(0));
+        let files = swap(self.log, group, &new, removed_below, self.pace)?;
+        self.logs.remove_later(PendingDeletion { segments: 0, files, delay_ms: config.file_delete_delay_ms });
         Ok(())
     }
 

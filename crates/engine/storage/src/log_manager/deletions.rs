@@ -67,7 +67,11 @@ impl LogManager {
                 // An undelete must find them. The next startup removes or quarantines the others.
                 deletions.retain(|it| it.renamed.lock().clone().is_some_and(|path| self.is_kept(&path)));
             }
-            self.deleted.lock().extend(deletions.iter().filter_map(|it| it.renamed.lock().take()));
+            for deletion in &deletions {
+                // Stays locked until the path is listed, so that an undelete finds it in one of the two places.
+                let mut renamed = deletion.renamed.lock();
+                renamed.take().into_iter().for_each(|path| self.deleted.add_log(path));
+            }
         }
         // Forget the deletions only after the sync. A thread that creates a log with the same name meanwhile,
         // possibly in another directory, then syncs this directory first.

@@ -287,7 +287,7 @@ impl LogManager {
         // This name does not signal a completed move: it would only do so in a different log directory.
         let path = future.dir.path().join(name);
         match rename_or_remove(&*self.fs, &future.path, &path) {
-            Ok(true) => self.deleted.lock().push(path),
+            Ok(true) => self.deleted.add_log(path),
             Ok(false) => {}
             Err(error) => {
                 tracing::warn!(path = %future.path.display(), %error, "failed to remove a future log");
@@ -422,7 +422,7 @@ impl LogManager {
             };
             let renamed = renamed.and_then(|()| self.fs.sync_dir(entry.dir.path()));
             renamed.map_err(|error| offline(&entry.dir, old, &error))?;
-            self.deleted.lock().push(deleted);
+            self.deleted.add_log(deleted);
         }
         let renamed =
             rename_dir(&*self.fs, &future.path, &new).and_then(|()| self.fs.sync_dir(future.dir.path()));

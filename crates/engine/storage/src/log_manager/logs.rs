@@ -251,7 +251,9 @@ impl LogManager {
         let is_kept = self.is_kept(&entry.dir.path().join(dir_name(partition)));
         let suffix = if is_kept { DELETE_SUFFIX } else { STRAY_SUFFIX };
         let renamed = self.close_and_rename(entry, state, partition, salt, suffix)?;
-        self.deleted.lock().extend(renamed.filter(|_| is_kept));
+        if let Some(path) = renamed.filter(|_| is_kept) {
+            self.deleted.add_log(path);
+        }
         self.sync(&entry.dir)
     }
 

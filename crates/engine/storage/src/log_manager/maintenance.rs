@@ -37,7 +37,7 @@ impl LogManager {
             log.set_checkpointed();
             self.has_flush_times.fetch_or(log.has_flush_time(), Ordering::Relaxed);
             if let Some(gone) = log.maintain() {
-                self.old_files.add(gone);
+                self.remove_later(gone);
             }
         }
     }

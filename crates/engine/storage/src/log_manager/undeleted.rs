@@ -1,7 +1,7 @@
 //! Undeletes the logs of a deleted topic, whose files are kept in directories that end in `-delete`.
 //!
 //! ```text
-//! keep_deleted ─▶ the log is deleted, and its directory gets a marker file ─┬─ release_deleted ───▶ the next remove_deleted removes it
+//! keep_deleted ─▶ the log is deleted, and its directory gets a marker file ─┬─ release_deleted ───▶ the deletion queue removes it
 //!                                                                           └─ schedule_undelete ─▶ retry_unreadable finds and opens it
 //! ```
 //!
@@ -102,7 +102,7 @@ impl LogManager {
                 write(PARTITION_METADATA, &encode_topic_id(topic_id))?;
                 write(NEVER_CREATED, &numbers.join("\n"))
             });
-            self.deleted.lock().push(path);
+            self.deleted.add_log(path);
             if let Err(error) = written {
                 tracing::debug!(%topic_id, %error, "failed to record which partitions of a deleted topic were never written to");
             }
@@ -113,7 +113,7 @@ impl LogManager {
         if let Some(Some(known)) = self.kept.lock().topics.get(&topic_id) {
             return known.contains(&partition.partition);
         }
-        let deleted = self.deleted.lock().clone();
+        let deleted = self.deleted.logs.lock().clone();
         let markers = deleted.iter().filter_map(|path| {
             let marker = load_text(&*self.fs, &path.join(NEVER_CREATED)).ok()??;
             let id = load_topic_id(&*self.fs, &path.join(PARTITION_METADATA)).ok()?;
@@ -130,6 +130,7 @@ impl LogManager {
     /// Stops keeping the topic's files, once it can no longer be undeleted.
     pub fn release_deleted(&self, topic_id: Uuid) {
         self.kept.lock().topics.remove(&topic_id);
+        self.deleted.add_released_logs();
     }
 
     /// Returns whether this directory of a deleted log must be kept. One that cannot be read may belong to any topic.
@@ -229,7 +230,7 @@ impl LogManager {
     fn next_marker_number(&self, partition: &TopicPartition) -> io::Result<u64> {
         let (mut earlier, mut has_read_all) = (0, true);
         if !self.kept.lock().has_read_markers {
-            let deleted = self.deleted.lock().clone();
+            let deleted = self.deleted.logs.lock().clone();
             for path in deleted {
                 match self.marker_in(&path) {
                     Ok(marker) => earlier = earlier.max(marker.map_or(0, |marker| marker.number)),
@@ -264,8 +265,9 @@ impl LogManager {
     /// Returns whether the partition has no log here, but may have a deleted one of this topic.
     #[must_use]
     pub fn has_only_deleted_log(&self, partition: &TopicPartition, topic_id: Uuid) -> bool {
-        let has_none =
-            self.deletions.is_empty() && self.deleted.lock().is_empty() && self.kept.lock().topics.is_empty();
+        let has_none = self.deletions.is_empty()
+            && self.deleted.logs.lock().is_empty()
+            && self.kept.lock().topics.is_empty();
         let is_of_topic = |dir: &Arc<LogDir>| {
             self.topic_id_in(&dir.path().join(dir_name(partition))).map_or(true, |id| id == Some(topic_id))
         };
@@ -376,7 +378,7 @@ impl LogManager {
             .and_then(|()| remove_if_exists(&*self.fs, &to.join(MARKER)))
             .inspect_err(|_| dir.release_log(partition));
         renamed.map_err(|source| LogManagerError::Io { path: path.clone(), source })?;
-        self.deleted.lock().retain(|deleted| deleted != path);
+        self.deleted.logs.lock().retain(|deleted| deleted != path);
         dir.mark_undeleted(partition);
         Ok(())
     }
@@ -389,7 +391,8 @@ impl LogManager {
     ) -> Result<Option<DeletedLog>, TextFileError> {
         let name = dir_name(partition);
         let is_of_name = |path: &&PathBuf| may_be_of(path, &name);
-        let mut candidates: Vec<PathBuf> = self.deleted.lock().iter().filter(is_of_name).cloned().collect();
+        let mut candidates: Vec<PathBuf> =
+            self.deleted.logs.lock().iter().filter(is_of_name).cloned().collect();
         candidates.retain(|path| !self.fs.exists(&path.join(NEVER_CREATED)));
         let mut found = Vec::new();
         for path in candidates {

@@ -161,7 +161,7 @@ impl Life {
         let known =
             |id: &TopicPartition| (*id == partition()).then(|| (Uuid::from_u128(1 << 90), config.clone()));
         world.manager.enforce_retention(&known, &|_| true, now);
-        world.manager.remove_old_files(Monotonic(now.0));
+        world.manager.remove_old_files(Monotonic(now.0), 0);
         let (start, end, size) = look(world);
         if start > old_start {
             let gone = all.iter().filter(|record| record.0 < start.0);

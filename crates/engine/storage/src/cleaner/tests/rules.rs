@@ -277,7 +277,7 @@ fn open_slices_of_a_replaced_segment_stay_readable() {
     let deleted = |world: &World| world.names().iter().filter(|name| name.ends_with(".deleted")).count();
     assert!(deleted(&world) > 0, "{:?}", world.names());
     world.pass(1_000);
-    world.cleaner.remove_replaced_files(Monotonic(world.now().0));
+    world.manager.remove_old_files(Monotonic(world.now().0), 0);
     assert_eq!(deleted(&world), 0);
     let mut after = Vec::new();
     slice.read_to(&mut after).unwrap();

@@ -212,7 +212,7 @@ impl World {
 
     pub(super) fn clean(&mut self) -> Option<CleanedLog> {
         let cleaned = self.cleaner.clean_filthiest(&*self.pace);
-        self.cleaner.remove_replaced_files(Monotonic(self.now().0));
+        self.manager.remove_old_files(Monotonic(self.now().0), 0);
         if let Some(cleaned) = &cleaned {
             let delete_retention_ms = self.config.delete_retention_ms;
             self.history.note_cleaned(cleaned.end_offset, self.now(), delete_retention_ms);

@@ -109,9 +109,9 @@ fn deleted_files_are_removed_after_their_delay_or_after_a_restart() {
     let deleted = |fs: &SimFs| names_like(fs, "/a/orders-0", ".deleted").len();
     assert_eq!(pass(&logs, 500, 1_501).expired.by_time, 1);
     assert_eq!((deleted(&fs), logs.segments_deleted()), (3, 1), "log, index and time index");
-    assert_eq!(logs.remove_old_files(Monotonic(2_000)), 0);
-    assert_eq!((logs.remove_old_files(Monotonic(2_059)), logs.has_old_files()), (0, true));
-    assert_eq!((logs.remove_old_files(Monotonic(2_060)), logs.has_old_files()), (3, false));
+    assert_eq!(logs.remove_old_files(Monotonic(2_000), 0), 0);
+    assert_eq!((logs.remove_old_files(Monotonic(2_059), 0), logs.has_old_files()), (0, true));
+    assert_eq!((logs.remove_old_files(Monotonic(2_060), 0), logs.has_old_files()), (3, false));
     assert_eq!(deleted(&fs), 0);
     assert_eq!(pass(&logs, 500, 2_501).expired.by_time, 1);
     logs.close(2);

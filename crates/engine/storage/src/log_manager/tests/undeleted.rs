@@ -467,7 +467,7 @@ fn markers_of_earlier_releases_keep_the_start_offset() {
     for marker in ["orders 0 1 0 3\n", "orders 0 1 0 3 1\n"] {
         let (fs, tp) = (SimFs::new(), partition("orders", 0));
         let logs = deleted(&fs, &tp);
-        let path = logs.deleted.lock()[0].join("deleted-log");
+        let path = logs.deleted.logs.lock()[0].join("deleted-log");
         crate::checkpoint::store_text(&fs, &path, marker).unwrap();
         logs.schedule_undelete(std::slice::from_ref(&tp), id(7));
         retention_scan(&logs);

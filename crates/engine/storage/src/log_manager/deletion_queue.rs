@@ -1,0 +1,147 @@
+//! The queue of files that were renamed for deletion: segments (`*.deleted`) and whole logs (`*-delete`).
+//!
+//! ```text
+//! retention, each swap of a compaction ─▶ segments ─┐    ┌─ a timer, after the delay
+//! a deletion or move, the startup ──────▶ logs ─────┴────┴─ a full disk, at once
+//! ```
+//!
+//! The broker does not need the delay, since readers hold segment files open. It exists for tools that copy a live data directory.
+//! Startup does not list the logs' own directories, so the segments that an earlier process left are removed when their log is opened
+//! or first scanned by retention.
+
+use std::collections::HashSet;
+use std::io;
+use std::path::PathBuf;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use parking_lot::Mutex;
+use timebase::Monotonic;
+
+use super::LogManager;
+use crate::fs::remove_if_exists;
+use crate::log::PendingDeletion;
+
+#[derive(Debug, Default)]
+pub(super) struct DeletionQueue {
+    waiting: Mutex<Vec<Waiting>>,
+    /// Every deleted log that is still on disk. One that is kept for an undelete stays here after its delay.
+    pub(super) logs: Mutex<Vec<PathBuf>>,
+    segments: AtomicU64,
+}
+
+#[derive(Debug)]
+struct Waiting {
+    garbage: Garbage,
+    /// `None` until the next check, which starts the delay.
+    since: Option<Monotonic>,
+}
+
+#[derive(Debug)]
+enum Garbage {
+    Segments(PendingDeletion),
+    Log(PathBuf),
+    /// The logs that were kept for an undelete which has become impossible. They have had their delay.
+    ReleasedLogs,
+}
+
+impl DeletionQueue {
+    pub(super) fn add_log(&self, path: PathBuf) {
+        self.logs.lock().push(path.clone());
+        self.add(Garbage::Log(path));
+    }
+
+    pub(super) fn add_released_logs(&self) {
+        self.add(Garbage::ReleasedLogs);
+    }
+
+    fn add(&self, garbage: Garbage) {
+        self.waiting.lock().push(Waiting { garbage, since: None });
+    }
+
+    fn take_due(&self, now: Monotonic, log_delay_ms: i64) -> Vec<Garbage> {
+        let is_due = |entry: &mut Waiting| {
+            let delay_ms = match &entry.garbage {
+                Garbage::Segments(segments) => segments.delay_ms,
+                Garbage::Log(_) => log_delay_ms,
+                Garbage::ReleasedLogs => 0,
+            };
+            entry.since.get_or_insert(now).plus_ms(delay_ms) <= now
+        };
+        self.waiting.lock().extract_if(.., is_due).map(|entry| entry.garbage).collect()
+    }
+}
+
+impl LogManager {
+    pub(crate) fn remove_later(&self, gone: PendingDeletion) {
+        self.deleted.segments.fetch_add(gone.segments, Ordering::Relaxed);
+        self.deleted.add(Garbage::Segments(gone));
+    }
+
+    /// Returns the number of segments that retention and DeleteRecords have renamed for deletion since startup.
+    #[must_use]
+    pub fn segments_deleted(&self) -> u64 {
+        self.deleted.segments.load(Ordering::Relaxed)
+    }
+
+    /// Returns whether anything is waiting for [`Self::remove_old_files`].
+    #[must_use]
+    pub fn has_old_files(&self) -> bool {
+        !self.deleted.waiting.lock().is_empty()
+    }
+
+    /// Removes the segment files and logs whose delay has expired, and returns their number. Call this about once a second.
+    pub fn remove_old_files(&self, now: Monotonic, log_delay_ms: i64) -> usize {
+        let (mut files, mut logs, mut has_released) = (Vec::new(), HashSet::new(), false);
+        for garbage in self.deleted.take_due(now, log_delay_ms) {
+            match garbage {
+                Garbage::Segments(segments) => files.extend(segments.files),
+                Garbage::Log(path) => drop(logs.insert(path)),
+                Garbage::ReleasedLogs => has_released = true,
+            }
+        }
+        let removed = self.remove_each(&files, |path| remove_if_exists(&*self.fs, path));
+        removed
+            + if has_released { self.remove_deleted() } else { self.remove_logs(|path| logs.contains(path)) }
+    }
+
+    /// Removes all deleted logs without their delay, except those kept for undeleting, and returns their number. Too slow for a serving thread.
+    pub fn remove_deleted(&self) -> usize {
+        self.finish_deletions();
+        self.remove_logs(|_| true)
+    }
+
+    fn remove_logs(&self, is_due: impl Fn(&PathBuf) -> bool) -> usize {
+        let mut paths: HashSet<PathBuf> =
+            self.deleted.logs.lock().iter().filter(|path| is_due(path)).cloned().collect();
+        // The kept ones stay listed throughout, because an undelete may be searching for them.
+        paths.retain(|path| !self.is_kept(path));
+        let doomed: Vec<PathBuf> =
+            self.deleted.logs.lock().extract_if(.., |path| paths.contains(path)).collect();
+        for dir in self
+            .dirs
+            .iter()
+            .filter(|dir| dir.is_responsive() && doomed.iter().any(|path| path.starts_with(dir.path())))
+        {
+            // A state without any directory looks like a lost log. Even so, a full disk needs the space.
+            dir.forget_all_durably(&*self.fs).unwrap_or_else(|error| dir.failed(&error.into()));
+        }
+        self.remove_each(&doomed, |path| self.fs.remove_dir_all(path))
+    }
+
+    fn remove_each(&self, paths: &[PathBuf], remove: impl Fn(&PathBuf) -> io::Result<()>) -> usize {
+        let mut removed = 0;
+        for path in paths {
+            match remove(path) {
+                Ok(()) => removed += 1,
+                Err(error) if error.kind() == io::ErrorKind::NotFound => {}
+                Err(error) => {
+                    tracing::warn!(path = %path.display(), %error, "failed to remove deleted files; the next start tries again");
+                }
+            }
+        }
+        if removed > 0 {
+            self.fs.file_cache().close_idle();
+        }
+        removed
+    }
+}
