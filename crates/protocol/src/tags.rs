@@ -253,6 +253,8 @@ tags! {
         OUTDATED_BROKER = 20_001: BrokerId;
         /// A broker that has crashed, and the deleted topics whose records it may not have synced.
         CRASHED_BROKER = 20_002: (BrokerId, Vec<Uuid>);
+        /// In a snapshot: topics whose deletion is final, oldest first, each as the CRC-32C of its name and its id.
+        PURGE_HISTORY = 20_003: Vec<(u32, Uuid)>;
     }
     "OffsetCommitValue" {
         /// The generation of the mirror topic to which a client has committed the offset. The mirror does not replace such an offset.

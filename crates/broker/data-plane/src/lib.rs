@@ -2,7 +2,6 @@
 //! leaders.
 
 mod collector;
-mod deleted_names;
 mod fetch_session;
 mod handlers;
 mod postponed;
@@ -29,7 +28,6 @@ use supervisor::Task;
 use transactions::Transactions;
 
 use collector::FetchCollector;
-use deleted_names::DeletedNames;
 use fetch_session::FetchSessionCache;
 use postponed::PostponedBatches;
 use replica_fetchers::ReplicaFetchers;
@@ -51,7 +49,6 @@ pub struct Records {
     /// Sends batches for mirror topics to their source.
     forwarder: Arc<dyn ProduceForwarder>,
     postponed: PostponedBatches,
-    deleted_names: DeletedNames,
     fetch_sessions: Arc<FetchSessionCache>,
     fetchers: ReplicaFetchers,
 }
@@ -72,7 +69,6 @@ impl Records {
             validator,
             forwarder,
             postponed: PostponedBatches::default(),
-            deleted_names: DeletedNames::default(),
             fetch_sessions: Arc::new(sessions),
             fetchers: ReplicaFetchers::new(&node.config, Arc::clone(&node.replicas), Arc::clone(&node.live)),
         })
@@ -100,13 +96,11 @@ impl Service for Records {
         handlers::apis(&self)
     }
 
-    fn load(&self, image: &Arc<MetadataImage>) {
-        image.deleted_topics().for_each(|deleted| self.deleted_names.insert(&deleted.topic.name));
+    fn load(&self, _: &Arc<MetadataImage>) {
         self.fetchers.configure(self.node.broker_epoch());
     }
 
     fn apply(&self, _: &Arc<MetadataImage>, delta: &MetadataDelta) {
-        delta.topics_deleted.iter().for_each(|topic| self.deleted_names.insert(&topic.name));
         self.fetchers.configure(self.node.broker_epoch());
         self.fetchers.apply(delta);
     }

@@ -1,6 +1,7 @@
 //! Reports the disk space of stray logs, and deletes them at an operator's request.
 //!
-//! A stray may be deleted only if the cluster has its records. The broker checks that its partition exists and is fully in sync.
+//! A stray may be deleted only if the metadata records the deletion of its topic, or the cluster has its records.
+//! For the latter, the broker checks that its partition exists and is fully in sync.
 //! `ottla broker strays` then checks that the leader's log contains the stray's last batch, and sends the entry back. The broker deletes
 //! the log if that entry is still current, so no election can have come in between.
 
@@ -120,6 +121,15 @@ impl Strays {
         let StrayContents { partition: id, topic_id, end } =
             contents.map_err(|error| format!("failed to read it: {error}"))?;
         let image = self.node.image();
+        if image.purged_topics().contains(&id.topic, topic_id) {
+            // Without an end offset, the command compares nothing.
+            return Ok(StrayLog {
+                topic: (&*id.topic).into(),
+                partition: id.partition,
+                end_offset: 0,
+                ..StrayLog::default()
+            });
+        }
         let topic = image.topic_by_id(topic_id).filter(|topic| topic.name == id.topic);
         let partition = topic.and_then(|topic| topic.partition(id.partition));
         let partition =

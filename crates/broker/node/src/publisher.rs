@@ -89,7 +89,7 @@ impl BrokerPublisher {
         let kept = delta.topics_deleted.iter().filter(may_return);
         kept.for_each(|topic| self.log_manager.keep_deleted(topic.id));
         self.update_configs(before, image, delta);
-        if self.replicas.apply(delta) {
+        if self.replicas.apply(image, delta) {
             self.finish_deletions();
         }
         let purged = delta.topics_gone.iter().filter(|topic| !may_return(topic));

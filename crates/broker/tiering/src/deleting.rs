@@ -109,9 +109,9 @@ impl Tiering {
         }
     }
 
-    /// Returns whether this broker saw the topic's deletion, or another one that did has started to delete the partition.
+    /// Returns whether the metadata records the topic's deletion, or a broker has started to delete the partition.
     pub(super) fn is_deletion_proven(&self, node: &Node, id: &TopicIdPartition) -> bool {
-        node.replicas.has_seen_deletion(id.topic_id)
+        node.image().purged_topics().contains(&id.topic, id.topic_id)
             || self
                 .remote_state
                 .with((id.topic_id, id.partition), |remote_state| remote_state.deletion().is_some())

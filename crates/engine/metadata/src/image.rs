@@ -15,6 +15,7 @@ mod isr_admission;
 pub(crate) mod mirror;
 pub(crate) mod move_terms;
 pub(crate) mod node_state;
+pub(crate) mod purged_topics;
 pub(crate) mod records;
 pub(crate) mod restored_brokers;
 pub(crate) mod scram;
@@ -36,6 +37,7 @@ use client_quota::{QuotaEntity, QuotaValues};
 use delegation_token::DelegationToken;
 use deleted_topic::DeletedTopic;
 use node_state::NodeState;
+use purged_topics::PurgedTopics;
 use scram::ScramCredential;
 use topic::TopicImage;
 
@@ -65,6 +67,7 @@ pub struct MetadataImage {
     pub(crate) topics_by_id: HashTrieMapSync<Uuid, Arc<TopicImage>>,
     /// Kept deleted topics by id. None of them is in the maps above.
     pub(crate) deleted_topics: RedBlackTreeMapSync<Uuid, Arc<DeletedTopic>>,
+    pub(crate) purged_topics: PurgedTopics,
     pub(crate) brokers: RedBlackTreeMapSync<BrokerId, Arc<BrokerImage>>,
     /// Resources with at least one config set.
     pub(crate) configs: RedBlackTreeMapSync<ConfigResource, ConfigImage>,
@@ -97,6 +100,7 @@ impl Default for MetadataImage {
             topics_by_name: RedBlackTreeMapSync::default(),
             topics_by_id: HashTrieMapSync::default(),
             deleted_topics: RedBlackTreeMapSync::default(),
+            purged_topics: PurgedTopics::default(),
             brokers: RedBlackTreeMapSync::default(),
             configs: RedBlackTreeMapSync::default(),
             node_states: RedBlackTreeMapSync::default(),
@@ -124,6 +128,11 @@ impl MetadataImage {
     #[must_use]
     pub fn cluster_id(&self) -> &Arc<str> {
         &self.cluster_id
+    }
+
+    #[must_use]
+    pub fn purged_topics(&self) -> &PurgedTopics {
+        &self.purged_topics
     }
 
     /// Returns the offset of the last applied record, or -1 before the first.

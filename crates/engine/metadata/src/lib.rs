@@ -33,6 +33,7 @@ pub use image::mirror::{
 };
 pub use image::move_terms::{MoveReason, MoveTerms};
 pub use image::node_state::{NodeState, node_state_record};
+pub use image::purged_topics::PurgedTopics;
 pub use image::records::{topic_config_records, topic_records};
 pub use image::restored_brokers::{copied_data_feature, restored_brokers_record};
 pub use image::scram::ScramCredential;

@@ -149,6 +149,7 @@ impl Replay {
                 Ok(())
             }
             R::NoOp(record) => {
+                self.image.purged_topics.replay(record);
                 self.forget_topics(record);
                 self.distrust_in_deleted_topics(record);
                 self.crash_in_deleted_topics(record);
@@ -288,7 +289,7 @@ impl Replay {
                 let deleted = DeletedTopic { topic: last, configs: configs.unwrap_or_default(), until };
                 self.image.deleted_topics.insert_mut(id, Arc::new(deleted));
             }
-            None => self.delta.topics_gone.push(last),
+            None => self.purge(last),
         }
         Ok(())
     }
@@ -297,8 +298,13 @@ impl Replay {
         for id in record.unknown_tags.read(tags::PURGED_TOPICS).unwrap_or_default() {
             let Some(deleted) = self.image.deleted_topics.get(&id).cloned() else { continue };
             self.image.deleted_topics.remove_mut(&id);
-            self.delta.topics_gone.push(Arc::clone(&deleted.topic));
+            self.purge(Arc::clone(&deleted.topic));
         }
+    }
+
+    fn purge(&mut self, topic: Arc<TopicImage>) {
+        self.image.purged_topics.add(&topic.name, topic.id);
+        self.delta.topics_gone.push(topic);
     }
 
     fn distrust_in_deleted_topics(&mut self, record: &NoOpRecord) {

@@ -13,7 +13,6 @@ pub mod partition;
 #[cfg(test)]
 mod power_cuts;
 pub mod replica_manager;
-mod seen_deletions;
 pub mod throttle;
 pub mod topic_settings;
 

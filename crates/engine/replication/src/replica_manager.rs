@@ -14,7 +14,6 @@ use timebase::Monotonic;
 
 use crate::counters::Traffic;
 use crate::partition::{Host, Partition};
-use crate::seen_deletions::SeenDeletions;
 use crate::topic_settings::TopicSettings;
 
 /// The partitions of this broker.
@@ -24,7 +23,6 @@ pub struct ReplicaManager {
     topics: RwLock<Topics>,
     /// Traffic of deleted topics, kept so that totals never decrease. Locked after `topics`.
     deleted: Mutex<Traffic>,
-    seen_deletions: Mutex<SeenDeletions>,
 }
 
 /// The fate of the log of a replica that the metadata no longer has.
@@ -81,7 +79,7 @@ impl Topic {
 impl ReplicaManager {
     #[must_use]
     pub fn new(host: Arc<Host>) -> Self {
-        Self { host, topics: RwLock::default(), deleted: Mutex::default(), seen_deletions: Mutex::default() }
+        Self { host, topics: RwLock::default(), deleted: Mutex::default() }
     }
 
     #[must_use]
@@ -97,12 +95,6 @@ impl ReplicaManager {
     #[must_use]
     pub fn topic_by_id(&self, id: Uuid) -> Option<Arc<Topic>> {
         self.topics.read().by_id.get(&id).cloned()
-    }
-
-    /// Returns whether this process saw the metadata record the topic's deletion.
-    #[must_use]
-    pub fn has_seen_deletion(&self, topic_id: Uuid) -> bool {
-        self.seen_deletions.lock().contains(topic_id)
     }
 
     /// All topics, in no order.
@@ -175,18 +167,24 @@ impl ReplicaManager {
         }
     }
 
-    /// Deletes the logs of kept topics that were deleted while this broker was down, or just before it
+    /// Deletes the logs of topics that were deleted while this broker was down, or just before it
     /// was killed. These logs are not strays. If a topic has no log here at all, it is unknown whether it
     /// ever had one.
     fn apply_missed_deletions(&self, image: &MetadataImage) -> bool {
         let log_manager = &self.host.log_manager;
         let mut has_deleted = false;
         for topic in image.deleted_topics().map(|deleted| &deleted.topic) {
-            self.seen_deletions.lock().insert(topic.id);
             let (deleted, never_created) = self.delete_logs(topic, |id| log_manager.has_log_of(id, topic.id));
             if deleted > 0 {
                 log_manager.never_created(topic.id, never_created);
                 has_deleted = true;
+            }
+        }
+        let purged = image.purged_topics();
+        for id in log_manager.partitions().iter().filter(|id| purged.may_contain_name(&id.topic)) {
+            if log_manager.stored_topic_id(id).is_some_and(|topic_id| purged.contains(&id.topic, topic_id)) {
+                tracing::info!(partition = %id, "deleting the log of a topic that was deleted while this broker was down");
+                has_deleted |= log_manager.delete_later(id);
             }
         }
         has_deleted
@@ -235,13 +233,13 @@ impl ReplicaManager {
 
     /// Applies a metadata change. Returns whether logs were deleted; if so, call
     /// `LogManager::finish_deletions` soon.
-    pub fn apply(&self, delta: &MetadataDelta) -> bool {
+    pub fn apply(&self, image: &MetadataImage, delta: &MetadataDelta) -> bool {
         let mut has_deleted = !delta.topics_deleted.is_empty();
         let disposal = if delta.is_from_snapshot { Disposal::KeepAsStray } else { Disposal::Delete };
-        let gone: HashSet<Uuid> = delta.topics_gone.iter().map(|topic| topic.id).collect();
         for topic in &delta.topics_deleted {
-            // A snapshot records the deletion of a topic that can still be undeleted.
-            self.remove(topic, if gone.contains(&topic.id) { disposal } else { Disposal::Delete });
+            let is_proven = image.deleted_topic(topic.id).is_some()
+                || image.purged_topics().contains(&topic.name, topic.id);
+            self.remove(topic, if is_proven { Disposal::Delete } else { disposal });
         }
         for topic in
             delta.topics_created.iter().chain(delta.topics_changed.iter().map(|change| &change.topic))
@@ -394,7 +392,6 @@ impl ReplicaManager {
             topic.partitions().iter().for_each(|partition| self.keep_as_stray(partition.id()));
             return;
         }
-        self.seen_deletions.lock().insert(topic.id);
         let (_, never_created) = self.delete_logs(image, |_| true);
         if !never_created.is_empty() {
             self.host.log_manager.never_created(topic.id, never_created);

@@ -42,7 +42,10 @@ impl Compatibility {
 
     /// Returns whether the record goes into Kafka's snapshot.
     pub(super) fn allows(self, record: &MetadataRecord) -> bool {
-        let MetadataRecord::Config(config) = record else { return true };
+        // Our NoOpRecords only carry private fields.
+        let MetadataRecord::Config(config) = record else {
+            return !matches!(record, MetadataRecord::NoOp(_));
+        };
         match ConfigResourceKind::from_id(config.resource_type) {
             // Kafka cannot read our remote segments, and refuses to alter a topic that has an unknown setting.
             Some(ConfigResourceKind::Topic) => {

@@ -39,6 +39,7 @@ impl MetadataImage {
             topics_by_name,
             topics_by_id: _,
             deleted_topics,
+            purged_topics,
             brokers,
             configs,
             node_states: _,
@@ -69,6 +70,7 @@ impl MetadataImage {
         let tokens = delegation_tokens.iter().map(|(id, token)| token.record(id).into());
         features
             .chain(brokers)
+            .chain(purged_topics.records())
             .chain(deleted)
             .chain(topics)
             .chain(configs)

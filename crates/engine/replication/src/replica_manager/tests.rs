@@ -109,7 +109,7 @@ fn a_directory_is_reported_again_if_a_snapshot_hides_a_deletion_and_a_restore() 
     replicas.load(&before);
     assert_eq!(logs.take_placements().len(), 1, "the new log");
 
-    replicas.apply(&restored.delta_from(&before));
+    replicas.apply(&restored, &restored.delta_from(&before));
     logs.retry_unreadable(&replicas, NOW);
     assert_eq!(logs.take_placements().len(), 1);
 }
@@ -171,4 +171,90 @@ fn a_log_that_stayed_in_an_offline_directory_yields_to_its_successor() {
 fn two_logs_that_the_metadata_cannot_tell_apart_are_refused_if_the_replica_is_in_sync() {
     assert!(load_with_obsolete_log(0, TOPIC_ID, false, 1).1.check_duplicates().is_err());
     assert!(load_with_obsolete_log(0, TOPIC_ID, false, 2).1.check_duplicates().is_ok());
+}
+
+/// Returns a broker that is the only replica of `t-0`, which has one record, and its metadata.
+fn broker_with_a_record(fs: &SimFs, config: &LogConfig) -> (ReplicaManager, MetadataImage) {
+    let (topic_id, directories) = (TOPIC_ID, vec![Uuid::UNASSIGNED_DIR]);
+    let records: [MetadataRecord; 2] = [
+        TopicRecord { name: "t".into(), topic_id, ..Default::default() }.into(),
+        PartitionRecord {
+            topic_id,
+            replicas: vec![1],
+            isr: vec![1],
+            leader: 1,
+            directories,
+            partition_id: 0,
+            ..Default::default()
+        }
+        .into(),
+    ];
+    let mut image = MetadataImage::default();
+    image.apply(&records, Offset(1)).unwrap();
+    let replicas = start(fs, config, &image);
+    let mut batch = BatchBuilder::new();
+    batch.push(NOW.0, None, Some(b"x"), &[]);
+    let batch = validate(&batch.build(), &ValidationRules::of(config, true), NOW).unwrap();
+    replicas.topic("t").unwrap().partition(0).unwrap().append_as_leader(&batch, false, NOW).unwrap();
+    (replicas, image)
+}
+
+fn start(fs: &SimFs, config: &LogConfig, image: &MetadataImage) -> ReplicaManager {
+    let replicas = ReplicaManager::new(host(log_manager(fs), config));
+    replicas.load(image);
+    replicas
+}
+
+#[test]
+fn a_log_is_deleted_if_the_metadata_has_removed_its_topic_but_kept_if_it_merely_lacks_it() {
+    for (source, is_removed) in
+        [("record", true), ("snapshot", true), ("snapshot", false), ("start", true), ("start", false)]
+    {
+        let (mut fs, config) = (SimFs::new(), LogConfig::default());
+        let (mut replicas, before) = broker_with_a_record(&fs, &config);
+        let mut image = before.clone();
+        let removal = image.apply(&[metadata::remove_topic(TOPIC_ID, None)], Offset(2)).unwrap();
+        let image = if is_removed { image } else { MetadataImage::default() };
+        match source {
+            "record" => _ = replicas.apply(&image, &removal),
+            "snapshot" => _ = replicas.apply(&image, &image.delta_from(&before)),
+            _ => {
+                fs = fs.crash_of_process();
+                replicas = start(&fs, &config, &image);
+            }
+        }
+        replicas.host.log_manager.finish_deletions();
+        // A restart within the delay must not forget the files.
+        let fs = fs.crash_of_process();
+        log_manager(&fs).remove_old_files(Monotonic(0), 0);
+        let names = fs.read_dir(Path::new("/data")).unwrap();
+        let kept = names.iter().filter(|name| name.starts_with("t-0")).map(|name| name.ends_with("-stray"));
+        assert_eq!(kept.collect::<Vec<_>>(), if is_removed { vec![] } else { vec![true] }, "{source}");
+    }
+}
+
+#[test]
+fn a_recovered_log_that_no_client_uses_commits_its_records_and_follows_its_settings() {
+    let (fs, config) =
+        (SimFs::new(), LogConfig { flush_messages: i64::MAX, retention_ms: 1, ..LogConfig::default() });
+    let (_killed, image) = broker_with_a_record(&fs, &config);
+    let replicas = start(&fs.crash_of_process(), &config, &image);
+    let logs = &replicas.host.log_manager;
+    logs.recover(1, &replicas, NOW);
+    let expired_with = |retention_ms| {
+        replicas.topic("t").unwrap().settings.config.store(LogConfig { retention_ms, ..config.clone() });
+        logs.enforce_retention(&replicas, &|_| true, Millis(1 << 50)).expired.segments()
+    };
+    assert_eq!([-1, 1].map(expired_with), [0, 1]);
+}
+
+#[test]
+fn a_trimmed_segment_is_removed_after_a_clean_restart() {
+    let (fs, config) = (SimFs::new(), LogConfig { flush_messages: i64::MAX, ..LogConfig::default() });
+    let (stopped, image) = broker_with_a_record(&fs, &config);
+    stopped.topic("t").unwrap().partition(0).unwrap().delete_records(None, NOW).unwrap();
+    stopped.host.log_manager.close(1);
+    let replicas = start(&fs.crash_of_process(), &config, &image);
+    replicas.host.log_manager.enforce_retention(&replicas, &|_| true, NOW);
+    assert_eq!(replicas.host.log_manager.segments_deleted(), 1);
 }

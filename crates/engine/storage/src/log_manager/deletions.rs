@@ -28,7 +28,7 @@ pub(super) struct Deletion {
 
 impl LogManager {
     /// Removes the log from the table without blocking. Its files remain until [`Self::finish_deletions`].
-    /// After a crash before that, the next startup quarantines them. Returns false if there is no such log.
+    /// After a crash before that, the next startup deletes or quarantines them. Returns false if there is no such log.
     pub fn delete_later(&self, partition: &TopicPartition) -> bool {
         let mut deletions = self.deletions.0.lock();
         let Some(entry) = self.logs.lock().remove(partition) else { return false };

@@ -183,9 +183,14 @@ impl LogManager {
     /// same name.
     #[must_use]
     pub fn has_log_of(&self, partition: &TopicPartition, topic_id: Uuid) -> bool {
-        let Some(dir) = self.dir_of(partition) else { return false };
-        let found = serving::run_blocking(|| load_topic_id(&*self.fs, &dir.join(PARTITION_METADATA)));
-        found.is_ok_and(|found| found == Some(topic_id))
+        self.stored_topic_id(partition) == Some(topic_id)
+    }
+
+    /// Reads the topic id in the partition's directory. Returns `None` if there is none, or it cannot be read.
+    #[must_use]
+    pub fn stored_topic_id(&self, partition: &TopicPartition) -> Option<Uuid> {
+        let dir = self.dir_of(partition)?;
+        serving::run_blocking(|| load_topic_id(&*self.fs, &dir.join(PARTITION_METADATA))).ok()?
     }
 
     /// Returns whether a new log's directory already exists with another topic's records, because it could

@@ -6,6 +6,7 @@
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 
+use metadata::MetadataImage;
 use model::{BatchHeader, ErrorCode, LeaderEpoch, Offset, Uuid};
 use node::clock;
 use protocol::Records;
@@ -51,7 +52,7 @@ pub(super) fn refusal(
     };
     let (error, message) = if follows_postponed && !is_known {
         RETRY_IN_ORDER
-    } else if is_new_partition && !service.deleted_names.contains(&appender.topic.name) {
+    } else if is_new_partition && !is_recreated(&service.node.image(), &appender.topic.name) {
         // A recreated topic is exempt: its producers continue their sequences, and librdkafka would treat this error as fatal.
         (
             ErrorCode::OutOfOrderSequenceNumber,
@@ -61,6 +62,12 @@ pub(super) fn refusal(
         return None;
     };
     Some(PartitionProduceResponse { error_message: Some(message.into()), ..failed(index, error) })
+}
+
+/// Returns whether an earlier topic had this name.
+fn is_recreated(image: &MetadataImage, name: &str) -> bool {
+    image.purged_topics().may_contain_name(name)
+        || image.deleted_topics().any(|deleted| *deleted.topic.name == *name)
 }
 
 /// Replaces the log's OUT_OF_ORDER_SEQUENCE_NUMBER if this broker has caused the gap. librdkafka answers that error by raising its
