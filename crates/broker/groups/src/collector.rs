@@ -113,7 +113,7 @@ fn collect_offsets(
     families: &mut Families,
 ) {
     let mut sums: HashMap<&Arc<str>, TopicTotals> = HashMap::new();
-    for (topic, index, committed) in &group.offsets {
+    for (topic, index, committed) in group.offsets.iter().filter(|(topic, ..)| image.topic(topic).is_some()) {
         let number = index.to_string();
         let labels = [&*group.group_id, &**topic, &*number];
         families.set(catalog::GROUP_OFFSET, &labels, committed.0);

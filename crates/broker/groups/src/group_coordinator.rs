@@ -1,6 +1,5 @@
 //! The group coordinator: one shard for each partition of `__consumer_offsets` that this broker leads.
 
-use std::collections::HashMap;
 use std::sync::{Arc, OnceLock};
 
 use arc_swap::ArcSwap;
@@ -12,15 +11,15 @@ use coordinator::group::{
 };
 use coordinator::runtime::{Runtime, Submitted};
 use metadata::{MetadataDelta, MetadataImage, TopicImage};
-use model::{ApiError, Compression, ErrorCode, Offset, ProducerEpoch, ProducerId, Uuid, clamp};
+use model::{ApiError, Compression, ErrorCode, Offset, ProducerEpoch, ProducerId, clamp};
 use node::controller_channel::ControllerChannel;
 use node::shards::{self, Shards, StateTopic};
 use node::topics::{self, CONSUMER_OFFSETS};
 use node::{Node, clock};
-use parking_lot::Mutex;
 
 use crate::group_cluster as cluster;
 use crate::handover::{Handover, Subscription};
+use crate::orphans;
 
 #[derive(Debug)]
 pub struct GroupCoordinator {
@@ -30,17 +29,12 @@ pub struct GroupCoordinator {
     cluster: Arc<ArcSwap<Cluster>>,
     topic: OffsetsTopicConfig,
     commit_timeout_ms: u64,
-    deleted_while_loading: DeletedTopics,
     rebalances: Arc<Rebalances>,
     handover: OnceLock<Arc<dyn Handover>>,
 }
 
 /// Number of groups per snapshot request to a shard.
 const SNAPSHOT_GROUPS: usize = 100;
-
-/// Topics that were deleted while a shard was loading, by shard partition. The shard receives them once it is
-/// loaded. The lock is held while shards are notified.
-type DeletedTopics = Arc<Mutex<HashMap<i32, Vec<(Arc<str>, Uuid)>>>>;
 
 /// Settings for creating `__consumer_offsets`.
 #[derive(Clone, Copy, Debug)]
@@ -66,7 +60,6 @@ impl GroupCoordinator {
             StateTopic { name: CONSUMER_OFFSETS, partitions: topic.partitions, compression: codec };
         let cluster = Arc::<ArcSwap<Cluster>>::default();
         let rebalances = Arc::<Rebalances>::default();
-        let deleted_while_loading = DeletedTopics::default();
         let new_shard = {
             let (config, cluster, rebalances) =
                 (shard_config(config), Arc::clone(&cluster), Arc::clone(&rebalances));
@@ -76,14 +69,12 @@ impl GroupCoordinator {
             }
         };
         let after_load = {
-            let (cluster, deleted) = (Arc::clone(&cluster), Arc::clone(&deleted_while_loading));
+            let (cluster, live) = (Arc::clone(&cluster), Arc::clone(&node.live));
             move |runtime: &Runtime<GroupShard>, partition| {
                 // The cluster may have changed while the shard was loading.
                 let changed = GroupRequest::ClusterChanged(Cluster::clone(&cluster.load()));
                 drop(runtime.submit(partition, clock::read(), changed));
-                if let Some(topics) = deleted.lock().remove(&partition) {
-                    drop(runtime.submit(partition, clock::read(), GroupRequest::TopicsDeleted { topics }));
-                }
+                orphans::remove(runtime, partition, &live);
             }
         };
         Self {
@@ -92,7 +83,6 @@ impl GroupCoordinator {
             cluster,
             topic,
             commit_timeout_ms: commit_timeout_ms(config),
-            deleted_while_loading,
             rebalances,
             handover: OnceLock::new(),
         }
@@ -257,20 +247,13 @@ impl GroupCoordinator {
         self.shards.submit_to_all(&GroupRequest::ClusterChanged(cluster));
     }
 
-    /// Deletes the committed offsets of topics that can no longer be undeleted. Does not wait for the result.
+    /// Deletes the committed offsets of topics that can no longer be undeleted. Does not wait for the result. A shard
+    /// that is still loading finds them as [`orphans`].
     fn forget_topics(&self, deleted: &[Arc<TopicImage>]) {
         let topics = deleted.iter().map(|topic| (Arc::clone(&topic.name), topic.id));
         let topics: Vec<_> = topics.filter(|(name, _)| &**name != CONSUMER_OFFSETS).collect();
-        if topics.is_empty() {
-            return;
-        }
-        let mut deleted = self.deleted_while_loading.lock();
-        for partition in self.shards.runtime.partitions() {
-            let request = GroupRequest::TopicsDeleted { topics: topics.clone() };
-            let submitted = self.shards.submit(partition, request);
-            if matches!(submitted, Submitted::Done(Err(ErrorCode::CoordinatorLoadInProgress))) {
-                deleted.entry(partition).or_default().extend(topics.iter().cloned());
-            }
+        if !topics.is_empty() {
+            self.shards.submit_to_all(&GroupRequest::TopicsDeleted { topics });
         }
     }
 }

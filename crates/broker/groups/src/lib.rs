@@ -11,6 +11,7 @@ mod handover;
 mod lag;
 pub mod lag_sampler;
 mod local_groups;
+mod orphans;
 pub mod replies;
 mod streams_topics;
 

@@ -8,13 +8,12 @@
 //! - Version 10 (KIP-848): topic ids.
 //!
 //! A nonexistent topic has no offset, which is not an error. An unknown topic id is an error, and comes last
-//! in the response. A request by id does not get the offsets of an earlier topic with the same name. An empty
-//! group id is valid.
+//! in the response. An offset is shown only while the topic with its id is live: that of a deleted topic is kept
+//! for an undelete. An empty group id is valid.
 
 mod versions;
 
-use std::cell::OnceCell;
-use std::collections::{HashMap, HashSet};
+use std::collections::HashMap;
 use std::ops::RangeInclusive;
 
 use coordinator::group::{FetchOffsets, FetchedOffset, GroupRequest, GroupResponse};
@@ -59,8 +58,7 @@ pub(super) fn handle(context: Context, input: Decoder) -> protocol::wire::Result
     let client = context.clone();
     Ok(replies::answer_all(context, submitted, move |outcomes| {
         let groups = requested.into_iter().zip(outcomes);
-        let deleted = OnceCell::new();
-        let answers = groups.map(|(requested, outcome)| requested.answer(outcome, &client, &image, &deleted));
+        let answers = groups.map(|(requested, outcome)| requested.answer(outcome, &client, &image));
         versions::response(version, answers.collect())
     }))
 }
@@ -82,9 +80,6 @@ fn limit_repeats(mut groups: Vec<OffsetFetchRequestGroup>) -> Vec<OffsetFetchReq
     groups
 }
 
-/// Names of the deleted topics that can still be undeleted, collected on first use.
-type DeletedNames<'a> = OnceCell<HashSet<&'a str>>;
-
 /// The request for one group.
 struct GroupQuery {
     group_id: Str,
@@ -93,7 +88,6 @@ struct GroupQuery {
     topics: Option<Vec<OffsetFetchRequestTopics>>,
     /// Topics with an unknown id, or that the client is not authorized for.
     refused: Vec<(OffsetFetchRequestTopics, ErrorCode)>,
-    has_ids: bool,
 }
 
 impl GroupQuery {
@@ -120,7 +114,7 @@ impl GroupQuery {
             named.collect()
         });
         let member = group.member_id.map(|id| (id, epoch));
-        Self { group_id: group.group_id, member, topics, refused, has_ids }
+        Self { group_id: group.group_id, member, topics, refused }
     }
 
     fn partitions(&self) -> Option<Vec<(Str, i32)>> {
@@ -132,13 +126,7 @@ impl GroupQuery {
         Some(partitions)
     }
 
-    fn answer<'a>(
-        self,
-        outcome: Outcome,
-        client: &Context,
-        image: &'a MetadataImage,
-        deleted: &DeletedNames<'a>,
-    ) -> OffsetFetchResponseGroup {
+    fn answer(self, outcome: Outcome, client: &Context, image: &MetadataImage) -> OffsetFetchResponseGroup {
         let fetched = match outcome {
             Ok(GroupResponse::FetchOffsets(fetched)) => fetched,
             Ok(other) => Err(replies::unexpected(&other)),
@@ -146,18 +134,17 @@ impl GroupQuery {
         };
         let (topics, error) = match (fetched, &self.topics) {
             (Err(error), _) => return self.failed(error),
-            (Ok(fetched), Some(requested)) => (in_request_order(requested, fetched), ErrorCode::None),
+            (Ok(fetched), Some(requested)) => (in_request_order(requested, fetched, image), ErrorCode::None),
             (Ok(fetched), None) => {
-                let mut topics = by_topic(fetched, self.has_ids, image);
+                let mut topics = by_topic(fetched, image);
                 topics.retain(|topic| client.may(ResourceType::Topic, &topic.name));
                 (topics, ErrorCode::None)
             }
         };
-        let topics = topics.into_iter().map(|topic| without_deleted(topic, image, deleted));
         let refused = self.refused.iter().map(|(topic, error)| refused(topic, *error));
         OffsetFetchResponseGroup {
             group_id: self.group_id,
-            topics: topics.chain(refused).collect(),
+            topics: topics.into_iter().chain(refused).collect(),
             error_code: error.code(),
             ..OffsetFetchResponseGroup::default()
         }
@@ -180,6 +167,7 @@ impl GroupQuery {
 fn in_request_order(
     requested: &[OffsetFetchRequestTopics],
     fetched: Vec<FetchedOffset>,
+    image: &MetadataImage,
 ) -> Vec<OffsetFetchResponseTopics> {
     let mut fetched = fetched.into_iter();
     let topics = requested.iter().map(|topic| OffsetFetchResponseTopics {
@@ -188,35 +176,19 @@ fn in_request_order(
         partitions: fetched
             .by_ref()
             .take(topic.partition_indexes.len())
-            .map(|offset| partition(if is_of(&offset, topic.topic_id) { offset } else { none(offset) }))
+            .map(|offset| {
+                partition(if live_topic_id(&offset, image).is_some() { offset } else { none(offset) })
+            })
             .collect(),
         ..OffsetFetchResponseTopics::default()
     });
     topics.collect()
 }
 
-/// Hides the offsets of a deleted topic, which are kept in case it is undeleted.
-fn without_deleted<'a>(
-    mut topic: OffsetFetchResponseTopics,
-    image: &'a MetadataImage,
-    deleted: &DeletedNames<'a>,
-) -> OffsetFetchResponseTopics {
-    let collect = || image.deleted_topics().map(|deleted| &*deleted.topic.name).collect();
-    let is_deleted = image.deleted_topic_count() > 0
-        && image.topic(&topic.name).is_none()
-        && deleted.get_or_init(collect).contains(&*topic.name);
-    for partition in topic.partitions.iter_mut().filter(|_| is_deleted) {
-        partition.committed_offset = -1;
-        partition.committed_leader_epoch = -1;
-        partition.metadata = Some(Str::default());
-    }
-    topic
-}
-
-/// Returns whether the offset may belong to the topic with this id. `topic_id` is zero if the request uses
-/// names.
-fn is_of(fetched: &FetchedOffset, topic_id: Uuid) -> bool {
-    fetched.topic_id.is_zero() || topic_id.is_zero() || fetched.topic_id == topic_id
+/// Returns the id of the offset's topic, or `None` if that topic is deleted. An offset that an old Kafka release stored has no id.
+fn live_topic_id(fetched: &FetchedOffset, image: &MetadataImage) -> Option<Uuid> {
+    let id = image.topic(&fetched.topic)?.id;
+    (fetched.topic_id.is_zero() || fetched.topic_id == id).then_some(id)
 }
 
 /// Returns the result for a partition without a committed offset.
@@ -229,18 +201,11 @@ fn none(fetched: FetchedOffset) -> FetchedOffset {
     }
 }
 
-/// Groups all of a group's offsets, which arrive sorted by topic. With topic ids, deleted topics are omitted.
-fn by_topic(
-    fetched: Vec<FetchedOffset>,
-    has_ids: bool,
-    image: &MetadataImage,
-) -> Vec<OffsetFetchResponseTopics> {
+/// Groups all of a group's offsets, which arrive sorted by topic. Deleted topics are omitted, or Kafka's tools would fail.
+fn by_topic(fetched: Vec<FetchedOffset>, image: &MetadataImage) -> Vec<OffsetFetchResponseTopics> {
     let mut topics: Vec<OffsetFetchResponseTopics> = Vec::new();
     for offset in fetched {
-        let topic_id = image.topic(&offset.topic).map(|topic| topic.id).unwrap_or_default();
-        if has_ids && !is_of(&offset, topic_id) {
-            continue;
-        }
+        let Some(topic_id) = live_topic_id(&offset, image) else { continue };
         if topics.last().is_none_or(|topic| topic.name != offset.topic) {
             topics.push(OffsetFetchResponseTopics {
                 name: offset.topic.clone(),
@@ -252,7 +217,6 @@ fn by_topic(
             topic.partitions.push(partition(offset));
         }
     }
-    topics.retain(|topic| !has_ids || !topic.topic_id.is_zero());
     topics
 }
 
@@ -285,31 +249,48 @@ fn refused(topic: &OffsetFetchRequestTopics, error: ErrorCode) -> OffsetFetchRes
 
 #[cfg(test)]
 mod tests {
+    use protocol::records::metadata::topic_record::TopicRecord;
+
     use super::*;
 
     #[test]
-    fn fetch_by_topic_id_omits_offsets_of_an_earlier_topic_with_the_same_name() {
-        let requested = |topic_id| {
+    fn an_offset_is_shown_only_for_the_live_topic_of_its_id() {
+        let (mut image, live) = (MetadataImage::default(), Uuid::from_u128(1));
+        image
+            .apply(
+                &[TopicRecord { name: "orders".into(), topic_id: live, ..Default::default() }.into()],
+                Offset(0),
+            )
+            .unwrap();
+        let shown = |name: &str, topic_id| {
             let topic = OffsetFetchRequestTopics {
-                name: "orders".into(),
-                topic_id,
+                name: name.into(),
                 partition_indexes: vec![0],
-                ..OffsetFetchRequestTopics::default()
+                ..Default::default()
             };
-            let fetched = FetchedOffset {
-                topic: "orders".into(),
-                topic_id: Uuid::from_u128(1),
-                partition: 0,
-                offset: Offset(7),
-                leader_epoch: LeaderEpoch(3),
-                metadata: "x".into(),
-                error: ErrorCode::None,
+            let fetched = || {
+                vec![FetchedOffset {
+                    topic: name.into(),
+                    topic_id,
+                    partition: 0,
+                    offset: Offset(7),
+                    leader_epoch: LeaderEpoch(3),
+                    metadata: "x".into(),
+                    error: ErrorCode::None,
+                }]
             };
-            let partition = in_request_order(&[topic], vec![fetched]).remove(0).partitions.remove(0);
-            (partition.committed_offset, partition.committed_leader_epoch, partition.metadata.unwrap().len())
+            let partition = in_request_order(&[topic], fetched(), &image).remove(0).partitions.remove(0);
+            let listed = by_topic(fetched(), &image).len();
+            (
+                partition.committed_offset,
+                partition.committed_leader_epoch,
+                partition.metadata.unwrap().len(),
+                listed,
+            )
         };
-        assert_eq!(requested(Uuid::from_u128(1)), (7, 3, 1));
-        assert_eq!(requested(Uuid::from_u128(2)), (-1, -1, 0));
-        assert_eq!(requested(Uuid::ZERO), (7, 3, 1), "by name");
+        assert_eq!(shown("orders", live), (7, 3, 1, 1));
+        assert_eq!(shown("orders", Uuid::ZERO), (7, 3, 1, 1), "stored by Kafka");
+        assert_eq!(shown("orders", Uuid::from_u128(2)), (-1, -1, 0, 0), "recreated");
+        assert_eq!(shown("retired", Uuid::from_u128(2)), (-1, -1, 0, 0), "deleted");
     }
 }

@@ -132,6 +132,8 @@ pub enum GroupRequest {
     TopicsDeleted {
         topics: Vec<(Arc<str>, Uuid)>,
     },
+    /// Lists the topics of which this shard has offsets or share states.
+    Topics,
     /// Lists the ids of the groups in this shard.
     GroupIds,
     /// Collects the metrics data of these groups; see [`GroupShard::snapshot`](super::GroupShard).
@@ -219,6 +221,8 @@ pub enum GroupResponse {
     TopicsDeleted,
     /// The share groups among those that were asked for. Their offsets are in the share coordinators, and remain to be lowered.
     Reclaimed(Vec<Arc<str>>),
+    /// Names and ids. A share state has no name, and an offset that an old Kafka release stored has no id.
+    Topics(BTreeSet<(Arc<str>, Uuid)>),
     GroupIds(Vec<Arc<str>>),
     Snapshot(Snapshot),
 }

@@ -116,6 +116,7 @@ impl GroupShard {
             }
             GroupRequest::DeleteGroup { group_id } => self.delete_group(now, ticket, &group_id, effects),
             GroupRequest::TopicsDeleted { topics } => self.topics_deleted(now, ticket, &topics, effects),
+            GroupRequest::Topics => effects.push(Effect::Reply(ticket, GroupResponse::Topics(self.topics()))),
             GroupRequest::GroupIds => {
                 let group_ids = self.groups.keys().cloned().collect();
                 effects.push(Effect::Reply(ticket, GroupResponse::GroupIds(group_ids)));

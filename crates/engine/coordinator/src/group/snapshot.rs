@@ -1,8 +1,9 @@
-//! Copies group data for metrics. It works in chunks because members wait while the shard is locked.
+//! Copies group data out of a shard. Metrics are copied in chunks, because members wait while the shard is locked.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use model::Offset;
+use model::{Offset, Uuid};
 
 use super::group_shard::GroupShard;
 use super::kind::Group;
@@ -41,6 +42,17 @@ impl GroupShard {
             snapshot.groups.push(group);
         }
         snapshot
+    }
+
+    /// Returns the topics of all offsets and share states.
+    pub(super) fn topics(&self) -> BTreeSet<(Arc<str>, Uuid)> {
+        let mut topics = self.offsets.topics();
+        for group in self.groups.values() {
+            if let Group::Share(group) = group {
+                topics.extend(group.hard.topics_with_state().into_iter().map(|id| (Arc::default(), id)));
+            }
+        }
+        topics
     }
 
     fn offsets_of(&self, group_id: &str) -> Vec<(Arc<str>, i32, Offset)> {

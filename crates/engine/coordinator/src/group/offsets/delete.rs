@@ -72,6 +72,18 @@ impl Offsets {
             .collect()
     }
 
+    /// Returns the names and ids of the topics that have committed or pending offsets.
+    pub(in crate::group) fn topics(&self) -> BTreeSet<(Arc<str>, Uuid)> {
+        let mut topics = BTreeSet::new();
+        for (topic, partitions) in
+            self.groups().chain(self.pending.values().flatten()).flat_map(|(_, it)| &it.topics)
+        {
+            let runs = partitions.chunk_by(|(_, a), (_, b)| a.topic_id == b.topic_id);
+            topics.extend(runs.map(|run| (Arc::clone(topic), run[0].1.topic_id)));
+        }
+        topics
+    }
+
     /// Returns tombstones for all offsets of the deleted topics.
     pub(in crate::group) fn tombstones_of_topics(
         &self,

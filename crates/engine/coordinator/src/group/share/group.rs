@@ -29,6 +29,10 @@ pub(in crate::group) struct HardState {
 }
 
 impl HardState {
+    pub(in crate::group) fn topics_with_state(&self) -> BTreeSet<Uuid> {
+        self.states.topic_ids()
+    }
+
     pub(in crate::group) fn new(group_id: Arc<str>) -> Self {
         Self {
             group_id,

@@ -89,7 +89,7 @@ pub(super) fn response(response: &GroupResponse) -> Vec<String> {
         GroupResponse::ConsumerGroupDescribe(group) => consumer::describe(group),
         GroupResponse::ClusterChanged => Vec::new(),
         GroupResponse::Reclaimed(_) | GroupResponse::TopicsDeleted => vec!["done".into()],
-        GroupResponse::GroupIds(_) | GroupResponse::Snapshot(_) => Vec::new(),
+        GroupResponse::Topics(_) | GroupResponse::GroupIds(_) | GroupResponse::Snapshot(_) => Vec::new(),
     }
 }
 

@@ -1,0 +1,34 @@
+//! Removes the offsets of topics that were deleted while no broker had loaded their shard.
+
+use std::collections::HashSet;
+
+use coordinator::group::{GroupRequest, GroupResponse, GroupShard};
+use coordinator::runtime::{Runtime, Submitted};
+use metadata::MetadataImage;
+use model::Uuid;
+use node::clock;
+use node::live_configs::LiveConfigs;
+
+/// Removes the orphans of a shard that has just been loaded. Does not wait for the result.
+pub(crate) fn remove(runtime: &Runtime<GroupShard>, partition: i32, live: &LiveConfigs) {
+    let listed = runtime.submit(partition, clock::read(), GroupRequest::Topics);
+    let Submitted::Done(Ok(GroupResponse::Topics(topics))) = listed else { return };
+    // Read after the list, so that it has every topic whose offsets were committed since the load.
+    let image = live.image();
+    let deleted_names = image.deleted_topics().map(|deleted| &*deleted.topic.name).collect();
+    let topics: Vec<_> =
+        topics.into_iter().filter(|(name, id)| !is_needed(&image, &deleted_names, name, *id)).collect();
+    if !topics.is_empty() {
+        drop(runtime.submit(partition, clock::read(), GroupRequest::TopicsDeleted { topics }));
+    }
+}
+
+/// Returns whether the topic is live, or can be undeleted and has no successor.
+fn is_needed(image: &MetadataImage, deleted_names: &HashSet<&str>, name: &str, id: Uuid) -> bool {
+    if id.is_zero() {
+        // Kafka stored this offset. If there are both, it belongs to the deleted topic.
+        return image.topic(name).is_some() != deleted_names.contains(name);
+    }
+    image.topic_by_id(id).is_some()
+        || image.deleted_topic(id).is_some_and(|deleted| image.topic(&deleted.topic.name).is_none())
+}
