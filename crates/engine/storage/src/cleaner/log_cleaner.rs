@@ -12,7 +12,7 @@ use super::run::{Run, RunOptions, RunOutcome, RunStats};
 use super::{CleanError, Pace};
 use crate::error::StorageError;
 use crate::flush::FlushTarget;
-use crate::log::Candidate;
+use crate::log::{Candidate, LogConfig};
 use crate::log_manager::{LogManager, ManagedLog};
 
 /// Compaction settings, shared by all cleaner threads.
@@ -127,15 +127,15 @@ impl LogCleaner {
     /// Compacts the dirtiest log that is due, if any. This is slow and meant for a dedicated thread. Several
     /// threads may call it concurrently.
     pub fn clean_filthiest(&self, pace: &dyn Pace) -> Option<CleanedLog> {
-        let (log, candidate) = self.choose(pace)?;
-        let cleaned = self.clean(&log, candidate, pace);
+        let (log, candidate, config) = self.choose(pace)?;
+        let cleaned = self.clean(&log, candidate, &config, pace);
         self.state.lock().in_progress.remove(log.partition());
         cleaned
     }
 
     /// Returns the log with the largest dirty ratio among those due for compaction. An overdue log needs no
     /// minimum ratio.
-    fn choose(&self, pace: &dyn Pace) -> Option<(Arc<ManagedLog>, Candidate)> {
+    fn choose(&self, pace: &dyn Pace) -> Option<(Arc<ManagedLog>, Candidate, LogConfig)> {
         let (now, monotonic) = (pace.now(), pace.monotonic());
         let logs = self.logs.open_logs();
         let mut state = self.state.lock();
@@ -144,7 +144,7 @@ impl LogCleaner {
             failed.map(|log| (log.partition(), log.topic_id())).collect();
         // A deleted topic's failure must not affect a new topic with the same name.
         state.failed_logs.retain(|partition, aside| ids.get(partition) == Some(&aside.topic_id));
-        let mut best: Option<(&Arc<ManagedLog>, Candidate)> = None;
+        let mut best: Option<(&Arc<ManagedLog>, Candidate, LogConfig)> = None;
         let (mut max_dirty_ratio, mut max_compaction_delay_ms) = (0f64, 0);
         for log in &logs {
             let aside = state.failed_logs.get(log.partition());
@@ -156,24 +156,24 @@ impl LogCleaner {
             {
                 continue;
             }
-            let Some((candidate, min_ratio)) = self.candidate(log, now) else { continue };
+            let Some((candidate, config)) = self.candidate(log, now) else { continue };
             max_dirty_ratio = max_dirty_ratio.max(candidate.dirty_ratio());
             max_compaction_delay_ms = max_compaction_delay_ms.max(candidate.overdue_ms);
             let is_better =
-                best.as_ref().is_none_or(|(_, best)| candidate.dirty_ratio() > best.dirty_ratio());
-            if candidate.is_due(min_ratio) && is_better {
-                best = Some((log, candidate));
+                best.as_ref().is_none_or(|(_, best, _)| candidate.dirty_ratio() > best.dirty_ratio());
+            if candidate.is_due(config.min_cleanable_dirty_ratio) && is_better {
+                best = Some((log, candidate, config));
             }
         }
         state.report = CleanerReport { max_dirty_ratio, max_compaction_delay_ms, last_scan: Some(now) };
-        let (log, candidate) = best?;
+        let (log, candidate, config) = best?;
         state.in_progress.insert(log.partition().clone());
-        Some((Arc::clone(log), candidate))
+        Some((Arc::clone(log), candidate, config))
     }
 
-    /// Returns the log's candidate and its minimum dirty ratio, or `None` if the log is not compacted or has
+    /// Returns the log's candidate and the settings that it rests on, or `None` if the log is not compacted or has
     /// nothing to compact. First rolls an overdue active segment, which a later scan finds once it is synced.
-    fn candidate(&self, log: &Arc<ManagedLog>, now: Millis) -> Option<(Candidate, f64)> {
+    fn candidate(&self, log: &Arc<ManagedLog>, now: Millis) -> Option<(Candidate, LogConfig)> {
         if !log.lock().ok()?.config().cleanup_policy.compact {
             return None;
         }
@@ -183,7 +183,7 @@ impl LogCleaner {
         if !locked.config().cleanup_policy.compact || !locked.damage().is_empty() {
             return None;
         }
-        let min_ratio = locked.config().min_cleanable_dirty_ratio;
+        let config = locked.config().clone();
         let has_rolled = locked.roll_if_overdue(now).unwrap_or_else(|error| {
             // On a full disk, compacting the other segments may free the space.
             tracing::warn!(partition = %log.partition(), %error, "failed to roll a segment that is due for compaction; will retry");
@@ -196,7 +196,7 @@ impl LogCleaner {
             self.logs.release_descriptors();
         }
         match candidate {
-            Ok(candidate) => candidate.map(|candidate| (candidate, min_ratio)),
+            Ok(candidate) => candidate.map(|candidate| (candidate, config)),
             Err(error) => {
                 let (topic, partition) = (&log.partition().topic, log.partition().partition);
                 tracing::warn!(%topic, partition, %error, "failed to check whether a log needs compaction");
@@ -205,7 +205,13 @@ impl LogCleaner {
         }
     }
 
-    fn clean(&self, log: &Arc<ManagedLog>, candidate: Candidate, pace: &dyn Pace) -> Option<CleanedLog> {
+    fn clean(
+        &self,
+        log: &Arc<ManagedLog>,
+        candidate: Candidate,
+        config: &LogConfig,
+        pace: &dyn Pace,
+    ) -> Option<CleanedLog> {
         let options = *self.options.read();
         let threads = options.threads.max(1) as u64;
         let read_bytes = (options.io_buffer_bytes / threads).clamp(READ_BYTES_MIN, READ_BYTES_MAX);
@@ -218,7 +224,7 @@ impl LogCleaner {
         let started = pace.monotonic();
         let mut run = Run::new(&self.logs, log, run_options, pace);
         let rewriting = log.rewriting.lock();
-        let outcome = run.clean(&candidate);
+        let outcome = run.clean(&candidate, config);
         drop(rewriting);
         let noted = outcome.and_then(|RunOutcome { end_offset, stats }| {
             log.note_cleaned(end_offset)?;

@@ -72,11 +72,15 @@ impl<'a> Run<'a> {
 
     /// # Errors
     /// See `CleanError`. Groups that were completed before the error stay in place.
-    pub(super) fn clean(&mut self, candidate: &Candidate) -> Result<RunOutcome, CleanError> {
-        let (config, plan, held_from) = {
+    pub(super) fn clean(
+        &mut self,
+        candidate: &Candidate,
+        config: &LogConfig,
+    ) -> Result<RunOutcome, CleanError> {
+        let (plan, held_from) = {
             let log = self.log.lock()?;
             let held_from = log.tombstones_held_from(self.pace.monotonic());
-            (log.config().clone(), log.cleaning_plan(candidate.first_uncleanable_offset)?, held_from)
+            (log.cleaning_plan(candidate.first_uncleanable_offset)?, held_from)
         };
         let CleaningPlan { segments, last_of_producers, aborted } = plan;
         let newest = self.find_newest(&segments, candidate.first_dirty_offset, &aborted)?;
@@ -102,7 +106,7 @@ impl<'a> Run<'a> {
         let segment_bytes = clamp::unsigned(config.segment_bytes);
         let index_bytes = clamp::unsigned(config.segment_index_bytes);
         for group in groups(segments, segment_bytes, index_bytes) {
-            self.clean_group(group, &mut filter, &config)?;
+            self.clean_group(group, &mut filter, config)?;
         }
         self.log.lock()?.set_retained_tombstones(filter.retained)?;
         self.stats.records_read = filter.counts.read;
@@ -134,7 +138,7 @@ impl<'a> Run<'a> {
         let new = output.finish(&filter.transactions.take_kept())?;
         self.stats.bytes_written += new.size;
         let removed_below = std::mem::replace(&mut filter.removed_below, Offset(0));
-        let files = swap(self.log, group, &new, removed_below, self.pace)?;
+        let files = swap(self.log, group, &new, removed_below, |current| allows(current, config), self.pace)?;
         self.logs.remove_later(PendingDeletion { segments: 0, files, delay_ms: config.file_delete_delay_ms });
         Ok(())
     }
@@ -178,4 +182,12 @@ impl<'a> Run<'a> {
         }
         Ok(Offset::NONE)
     }
+}
+
+/// Returns whether the `current` settings allow every removal of a run that was `planned` with others. A run can take hours.
+fn allows(current: &LogConfig, planned: &LogConfig) -> bool {
+    current.cleanup_policy.compact
+        && current.min_compaction_lag_ms <= planned.min_compaction_lag_ms
+        && current.delete_retention_ms <= planned.delete_retention_ms
+        && (current.hold.is_none() || planned.hold.is_some())
 }

@@ -25,17 +25,18 @@ use super::output::discard;
 use super::{CleanError, Pace};
 use crate::error::StorageError;
 use crate::location::{LogLocation, SWAP_SUFFIX};
-use crate::log::{CleaningChanged, SegmentShape};
+use crate::log::{CleaningChanged, LogConfig, SegmentShape};
 use crate::log_manager::ManagedLog;
 use crate::segment::Segment;
 
-/// Replaces `old` with `new`, which lacks tombstones or markers only below `removed_below`. Returns the paths of the
-/// files to delete later.
+/// Replaces `old` with `new`, which lacks tombstones or markers only below `removed_below`.
+/// `is_allowed` judges the log's settings at that moment. Returns the paths of the files to delete later.
 pub(crate) fn swap(
     log: &ManagedLog,
     old: &[SegmentShape],
     new: &Segment,
     removed_below: Offset,
+    is_allowed: impl FnOnce(&LogConfig) -> bool,
     pace: &dyn Pace,
 ) -> Result<Vec<PathBuf>, CleanError> {
     let _structure = log.structure();
@@ -49,7 +50,11 @@ pub(crate) fn swap(
         let mut log = log.lock()?;
         // A copy that began during this run may have read a record whose tombstone `new` lacks.
         let is_held = log.tombstones_held_from(pace.monotonic()) < removed_below;
-        if is_held { Ok(Err(CleaningChanged)) } else { log.replace_segments(old, new, removed_below) }
+        if is_held || !is_allowed(log.config()) {
+            Ok(Err(CleaningChanged))
+        } else {
+            log.replace_segments(old, new, removed_below)
+        }
     };
     let replaced = match replaced {
         Ok(Ok(replaced)) => replaced,

@@ -98,7 +98,7 @@ pub fn repair(
     new.unknown_outcomes = rewrite.unknown_outcomes;
     // Damaged records before the log start offset were left out, so that offset must not go back.
     log.store_offsets().inspect_err(|_| discard(&new))?;
-    let replaced = swap(log, &[shape], &new, Offset(0), pace);
+    let replaced = swap(log, &[shape], &new, Offset(0), |_| true, pace);
     // The next startup removes what is left.
     replaced.iter().flatten().for_each(|path| drop(remove_if_exists(&*location.fs, path)));
     let derived = replaced.and_then(|_| Ok(log.lock()?.derive_outcomes(base_offset)?));

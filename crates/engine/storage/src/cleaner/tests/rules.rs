@@ -304,3 +304,51 @@ fn the_dirtiest_log_is_compacted_first() {
         assert_eq!([next(), next(), next()], [Some(new), Some(partition()), None]);
     }
 }
+
+/// Calls a function at each I/O of a run.
+struct During<F>(model::Millis, F);
+
+impl<F: Fn() + Sync> crate::cleaner::Pace for During<F> {
+    fn now(&self) -> model::Millis {
+        self.0
+    }
+
+    fn monotonic(&self) -> Monotonic {
+        Monotonic(self.0.0)
+    }
+
+    fn did_io(&self, _: u64) {
+        self.1();
+    }
+
+    fn is_stopping(&self) -> bool {
+        false
+    }
+}
+
+#[test]
+fn replaced_segments_are_removed_during_a_run() {
+    let mut world = World::new(compacted());
+    (0..8).for_each(|_| world.roll());
+    let remove = || _ = world.manager.remove_old_files(Monotonic(0), 0);
+    world.cleaner.clean_filthiest(&During(world.now(), remove)).unwrap();
+    assert_eq!(world.names().iter().filter(|name| name.ends_with(".log.deleted")).count(), 1);
+}
+
+#[test]
+fn a_run_removes_nothing_once_the_settings_forbid_it() {
+    for changed in [LogConfig::default(), LogConfig { min_compaction_lag_ms: 1 << 40, ..compacted() }] {
+        let (mut world, shared) = (World::new(compacted()), crate::SharedConfig::from(compacted()));
+        world.log.lock().unwrap().update_config(shared.clone());
+        world.roll();
+        world.roll();
+        let before = world.log.lock().unwrap().size_bytes();
+        assert_eq!(
+            world.cleaner.clean_filthiest(&During(world.now(), || shared.store(changed.clone()))),
+            None
+        );
+        assert_eq!(world.log.lock().unwrap().size_bytes(), before);
+        shared.store(compacted());
+        assert!(world.clean().is_some());
+    }
+}
