@@ -175,7 +175,7 @@ impl Lookups<'_> {
             let since = self.remote_ends.position(&id, oldest)?.1.filter(|_| lag > 0);
             return Some((lag, since.map_or(Some(0.0), |since| seconds_since(since.0, self.now))));
         };
-        let status = partition.status()?;
+        let status = partition.status().filter(|status| status.is_end_known)?;
         let from = |offset: Offset| offset.max(status.log_start_offset)..status.high_watermark;
         let lag = length(&from(committed));
         Some((lag, if lag == 0 { Some(0.0) } else { self.lag_seconds(key, &partition, from(oldest)) }))

@@ -178,7 +178,11 @@ impl State {
 
     /// Passes a new high watermark to the log and wakes its waiters.
     fn committed(&mut self, high_watermark: Offset) {
-        let Some(open) = &self.open else { return };
+        let Some(open) = &mut self.open else { return };
+        if open.end_unknown_since.is_some() && !open.is_below_epoch_start() {
+            open.end_unknown_since = None;
+            self.waiters.watchers.wake_all();
+        }
         open.log.set_high_watermark(high_watermark);
         self.waiters.wake_committed(high_watermark);
         if self.waiters.watchers.await_stable()

@@ -33,6 +33,7 @@ mod read;
 mod report;
 mod respond;
 mod scan;
+mod unknown_end;
 
 use std::ops::RangeInclusive;
 use std::sync::Arc;
@@ -358,18 +359,16 @@ impl Fetch {
     /// Returns whether the response can be sent now.
     fn is_done(&self) -> bool {
         !self.round.is_cut_short
+            && !self.round.end_wait.is_pending
             && (!self.may_wait || self.round.counted_bytes >= self.min_bytes as u128 || self.round.is_urgent)
     }
 
     /// Rechecks the partitions whenever one changes, until there is enough data or the deadline passes.
-    async fn wait(mut self, deadline: Instant) -> Self {
+    async fn wait(mut self, mut deadline: Instant) -> Self {
         self = self.finish_scan().await;
         if self.is_done() {
             return self;
         }
-        // Nothing announces the end of a throttle's pause.
-        let deadline =
-            self.round.throttle_pause().map_or(deadline, |pause| deadline.min(Instant::now() + pause));
         if !self.is_watching {
             // Subscribe and check again: records that arrived since the first check triggered no
             // notification.
@@ -381,15 +380,17 @@ impl Fetch {
             }
         }
         let watch = Arc::clone(&self.session.session.lock().watch);
-        while self.poll(&watch, deadline).await {
+        loop {
+            // Nothing announces the end of a pause.
+            deadline = self.round.pause.take().map_or(deadline, |pause| deadline.min(Instant::now() + pause));
+            let until = self.round.end_wait.until().unwrap_or(deadline);
+            let has_expired = !self.poll(&watch, until).await && until >= deadline;
             self.scan();
             self = self.finish_scan().await;
-            if self.is_done() {
+            if self.is_done() || has_expired && !self.round.end_wait.is_pending {
                 return self;
             }
         }
-        self.scan();
-        self.finish_scan().await
     }
 
     /// Like [`Self::wait_for_change`], and times a consumer's wait unless it is for memory or remote storage.

@@ -50,6 +50,7 @@ pub(super) fn collect(node: &Node, memory: &mut ScrapeState, now: Monotonic, fam
                 collected.current_offsets += status.high_watermark.0;
                 collected.oldest_offsets += status.log_start_offset.0;
                 collected.led += 1;
+                collected.has_unknown_end |= !status.is_end_known;
                 collect_led(&labels, min_isr, partition, &status, families);
             }
             if is_closed {
@@ -61,7 +62,7 @@ pub(super) fn collect(node: &Node, memory: &mut ScrapeState, now: Monotonic, fam
             families.set(catalog::LOG_SEGMENTS, &[&topic.name], collected.segments);
             sums.size_bytes += collected.size_bytes;
         }
-        if collected.led > 0 {
+        if collected.led > 0 && !collected.has_unknown_end {
             families.set(catalog::TOPIC_CURRENT_SUM, &[&topic.name], collected.current_offsets);
             families.set(catalog::TOPIC_OLDEST_SUM, &[&topic.name], collected.oldest_offsets);
         }
@@ -97,6 +98,7 @@ struct TopicTotals {
     segments: usize,
     replicas: usize,
     led: usize,
+    has_unknown_end: bool,
     /// Sum over the partitions that this broker leads, like `oldest_offsets`.
     current_offsets: i64,
     oldest_offsets: i64,
@@ -156,7 +158,9 @@ fn collect_led(
     status: &PartitionStatus,
     families: &mut Families,
 ) {
-    families.set(catalog::CURRENT_OFFSET, labels, status.high_watermark.0);
+    if status.is_end_known {
+        families.set(catalog::CURRENT_OFFSET, labels, status.high_watermark.0);
+    }
     families.set(catalog::OLDEST_OFFSET, labels, status.log_start_offset.0);
     families.set(catalog::PARTITION_LEADER, labels, partition.leader.map_or(-1, |leader| leader.0));
     let is_preferred = partition.replicas.first().copied() == partition.leader;

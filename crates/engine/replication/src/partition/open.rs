@@ -2,8 +2,9 @@
 
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::time::Duration;
 
-use model::{BrokerId, LeaderEpoch, Millis, Offset};
+use model::{BrokerId, LeaderEpoch, Millis, Offset, clamp};
 use parking_lot::MutexGuard;
 use storage::fs::serving::{run_blocking, run_blocking_read};
 use storage::log::StorageError;
@@ -18,6 +19,8 @@ use metadata::{LeaderRecoveryState, PartitionImage};
 pub(super) struct OpenPartition {
     pub(super) log: Arc<ManagedLog>,
     pub(super) role: Role,
+    /// When this broker began to lead, for as long as its high watermark may be below one that consumers have seen.
+    pub(super) end_unknown_since: Option<Monotonic>,
 }
 
 #[derive(Debug)]
@@ -43,6 +46,11 @@ impl OpenPartition {
             Role::Leader(leader) => Some(leader),
             Role::Follower { .. } => None,
         }
+    }
+
+    /// Returns whether this leader has yet to commit records that an earlier leader or process may have committed.
+    pub(super) fn is_below_epoch_start(&self) -> bool {
+        self.leader().is_some_and(|leader| leader.high_watermark() < leader.epoch_start())
     }
 
     /// Passes the event to the leader state. Does nothing on a follower.
@@ -72,6 +80,7 @@ impl Partition {
             return;
         }
         let goes_on = (image.leader, image.leader_epoch) == (known.leader, known.leader_epoch);
+        let keeps_leader = image.leader == known.leader && image.leader_epoch.0 == known.leader_epoch.0 + 1;
         state.image = Arc::clone(image);
         if goes_on {
             self.replicas_changed(state, now);
@@ -87,6 +96,8 @@ impl Partition {
             // If the log was deleted meanwhile, its next use reports that.
             if let Ok(role) = role(host.node_id, image, &open.log, open.high_watermark(), config, now) {
                 open.role = role;
+                let since = if keeps_leader { open.end_unknown_since } else { Some(now) };
+                open.end_unknown_since = since.filter(|_| open.is_below_epoch_start());
                 open.log.set_high_watermark(open.high_watermark());
                 state.open = Some(open);
             }
@@ -201,7 +212,8 @@ impl Partition {
         }
         let opened_at = (self.host.monotonic_clock)();
         let role = role(self.host.node_id, &state.image, &log, known, leader_config, opened_at)?;
-        let mut open = OpenPartition { log, role };
+        let mut open = OpenPartition { log, role, end_unknown_since: None };
+        open.end_unknown_since = open.is_below_epoch_start().then_some(opened_at);
         open.log.set_high_watermark(open.high_watermark());
         // Records that a crash left only in the page cache need an fsync to be committed, even if no producer
         // writes.
@@ -209,6 +221,15 @@ impl Partition {
             open.log.request_flush();
         }
         Ok(open)
+    }
+
+    /// Returns for how long the partition's end has been unknown. After `replica.lag.time.max.ms` it counts as known: too few
+    /// replicas are in sync then, which may last, and consumers must be able to read what is committed.
+    #[inline]
+    pub(super) fn end_unknown_for(&self, open: &OpenPartition) -> Option<Duration> {
+        let since = open.end_unknown_since?;
+        let ms = (self.host.monotonic_clock)().ms_since(since);
+        (ms < self.host.lag_time_max_ms).then(|| clamp::timeout(ms))
     }
 
     /// Checkpoints a new log before it rolls its second segment. Releases the lock first, since this blocks
@@ -301,7 +322,7 @@ mod tests {
     use storage::validate::{ValidationRules, validate};
 
     use super::*;
-    use crate::partition::LeaderOffsets;
+    use crate::partition::{FetchIsolation, LeaderOffsets, ReadRequest};
     use crate::testing::{NOW, TOPIC_ID, host, log_manager};
 
     fn batch(base_offset: i64) -> Bytes {
@@ -378,6 +399,37 @@ mod tests {
         (image.leader, image.leader_epoch) = (Some(BrokerId(1)), LeaderEpoch(1));
         replica.follow(&Arc::new(image));
         assert_eq!(replica.is_committed(Offset(1)), was_committed);
+    }
+
+    #[test]
+    fn the_end_is_unknown_after_a_crash_until_the_recovered_records_are_committed() {
+        let (fs, config) = (SimFs::new(), LogConfig { flush_messages: i64::MAX, ..LogConfig::default() });
+        let valid = validate(&batch(0), &ValidationRules::of(&config, true), NOW).unwrap();
+        let killed = partition_led_by(BrokerId(1), &fs, &config);
+        killed.append_as_leader(&valid, true, NOW).unwrap();
+        let is_known = |partition: &Partition| {
+            let is_known = partition.status().unwrap().is_end_known;
+            let request = ReadRequest {
+                isolation: FetchIsolation::HighWatermark,
+                ..ReadRequest::by_leader(Offset(0), 1)
+            };
+            assert_eq!(partition.locate(request, NOW).unwrap().end_unknown_for.is_none(), is_known);
+            is_known
+        };
+        let leader = partition_led_by(BrokerId(1), &fs.crash_of_process(), &config);
+        assert_eq!([is_known(&leader), is_known(&leader)], [false; 2], "closed, then open");
+        let image = PartitionImage::clone(&leader.lock().image);
+        leader.follow(&Arc::new(PartitionImage {
+            isr: vec![BrokerId(1)],
+            partition_epoch: 1,
+            ..image.clone()
+        }));
+        assert!(is_known(&leader));
+        killed.follow(&Arc::new(PartitionImage {
+            leader_epoch: LeaderEpoch(image.leader_epoch.0 + 1),
+            ..image
+        }));
+        assert!(is_known(&killed), "no other broker has led in between");
     }
 
     /// The metadata no longer has the topic, so it yields the default configuration. The offsets recorded for

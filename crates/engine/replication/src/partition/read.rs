@@ -4,6 +4,7 @@
 //! all their bytes, and is for records that will be used. The `read` functions do both.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use model::{BrokerId, LeaderEpoch, Millis, Offset};
 use storage::log::{Log, LogSlice};
@@ -75,6 +76,8 @@ pub struct PartitionRead {
     pub preferred_read_replica: Option<BrokerId>,
     /// Set if the reader's log has diverged: the largest epoch that both may share, and its end offset here.
     pub diverging_epoch: Option<(LeaderEpoch, Offset)>,
+    /// Set while a new leader's `high_watermark` may be too low: the time since it began to lead.
+    pub end_unknown_for: Option<Duration>,
     /// Set if the reader is a throttled follower.
     pub throttled: Option<Throttled>,
     /// See `LogRead::has_sparse_batches`.
@@ -159,6 +162,7 @@ impl PartitionRead {
             aborted_transactions: Vec::new(),
             preferred_read_replica: None,
             diverging_epoch,
+            end_unknown_for: None,
             throttled: None,
             has_sparse_batches: false,
             old_read: None,
@@ -283,7 +287,7 @@ impl Partition {
         }
         let state = self.lock();
         self.check_leading(&state).ok()?;
-        let open = state.open.as_ref()?;
+        let open = state.open.as_ref().filter(|open| self.end_unknown_for(open).is_none())?;
         let nearest = open.leader()?.isr().nearest(offset, is_near)?;
         let offsets = offsets(&mut *open.log.lock().ok()?, open.high_watermark());
         Some(PartitionRead { preferred_read_replica: Some(nearest), ..PartitionRead::empty(offsets, None) })
@@ -298,6 +302,7 @@ impl Partition {
         let mut log = open.log.lock()?;
         let offsets = offsets(&mut log, open.high_watermark());
         let mut read = PartitionRead::empty(offsets, diverging_epoch(&log, request)?);
+        read.end_unknown_for = self.end_unknown_for(open);
         if read.diverging_epoch.is_some() {
             return Ok(read);
         }

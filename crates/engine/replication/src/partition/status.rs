@@ -11,6 +11,8 @@ use super::{Partition, offsets};
 pub struct PartitionStatus {
     pub log_start_offset: Offset,
     pub high_watermark: Offset,
+    /// False while `high_watermark` may be too low, after a crash or an election.
+    pub is_end_known: bool,
     /// For a log that awaits its recovery, the high watermark.
     pub log_end_offset: Offset,
     /// 0 for a log that is not open.
@@ -61,6 +63,7 @@ impl Partition {
             return Some(PartitionStatus {
                 log_start_offset: offsets.log_start_offset,
                 high_watermark: offsets.high_watermark,
+                is_end_known: self.end_unknown_for(open).is_none(),
                 log_end_offset: offsets.log_end_offset,
                 segment_count: log.segment_count(),
                 size: LogSize::Known(log.size_bytes()),
@@ -75,6 +78,7 @@ impl Partition {
             log_start_offset: closed.as_ref().map_or(Offset(0), |log| log.log_start_offset),
             // The sync at shutdown has committed all records of a single replica.
             high_watermark: end.filter(|_| is_alone).unwrap_or(checkpointed),
+            is_end_known: end.is_some() || !self.host.log_manager.has_log(&self.id),
             log_end_offset: end.unwrap_or(checkpointed),
             segment_count: 0,
             size: closed.map_or(LogSize::Known(0), LogSize::OnDisk),

@@ -3,9 +3,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use model::{ErrorCode, clamp};
+use model::{ErrorCode, Millis, clamp};
 use node::clock;
-use replication::{Partition, PartitionRead, ReplicaManager, Throttled, Topic, Watching};
+use replication::{Partition, PartitionRead, ReplicaManager, Throttled, Topic, Watch, Watching};
 use security::acl::{CLUSTER_NAME, ResourceType};
 use storage::fs::serving::{lock, try_nonblocking};
 use storage::log::LogSlice;
@@ -13,6 +13,7 @@ use timebase::Now;
 
 use super::Fetch;
 use super::read::{ReadOutcome, Room, locate_one};
+use super::unknown_end::EndWait;
 use crate::fetch_session::{FetchKey, SessionPartition, Urgency};
 
 /// The results collected so far. A partition that has not changed keeps its result while the request waits.
@@ -33,8 +34,11 @@ pub(super) struct ScanResults {
     /// Whether a result must be sent at once. Never set for a persistent condition, or the client would poll
     /// in a tight loop.
     pub(super) is_urgent: bool,
+    /// The shortest pause of a partition whose records are withheld from a follower.
+    pub(super) pause: Option<Duration>,
     /// Whether some partitions were skipped because this thread would have blocked on the disk.
     pub(super) is_cut_short: bool,
+    pub(super) end_wait: EndWait,
 }
 
 pub(super) struct PartitionResult {
@@ -61,25 +65,15 @@ impl ScanResults {
         Room { bytes: max_bytes.saturating_sub(bytes), is_first: bytes == 0, throttled_bytes }
     }
 
-    fn reads(&self) -> impl Iterator<Item = &PartitionRead> {
-        self.results().filter_map(PartitionResult::read)
-    }
-
-    /// Returns the time until the leader's throttle releases the first records that it withholds.
-    pub(super) fn throttle_pause(&self) -> Option<Duration> {
-        let pause = |read: &PartitionRead| match read.throttled? {
-            Throttled::Paused(pause) => Some(pause),
-            Throttled::Limited(_) => None,
-        };
-        self.reads().filter_map(pause).min()
-    }
-
     /// Stores a result, at `index` if the partition's last one was taken from there. Returns its index.
     fn add(&mut self, result: PartitionResult, index: Option<usize>) -> usize {
         self.counted_bytes += result.counted_bytes as u128;
         if let Some(read) = result.read() {
             let len = result.bytes();
             self.bytes += len;
+            if let Some(Throttled::Paused(pause)) = read.throttled {
+                self.pause = Some(self.pause.map_or(pause, |shortest| shortest.min(pause)));
+            }
             self.throttled_bytes += if read.throttled.is_some() { len } else { 0 };
             self.remote_reads_awaited += usize::from(read.is_remote && read.slice.is_none());
             // Remote records are cached only briefly, so do not wait for other records. Kafka does the same.
@@ -182,7 +176,8 @@ impl Fetch {
             partitions.mark_all();
         }
         // Keep the flag when resuming an interrupted check, because a session reports an error as urgent only once.
-        self.round.is_urgent &= std::mem::take(&mut self.round.is_cut_short);
+        self.round.is_urgent &= std::mem::take(&mut self.round.is_cut_short)
+            | std::mem::take(&mut self.round.end_wait.is_pending);
         self.round.is_urgent |= session.is_wait_ended;
         let due = partitions.take_due();
         self.round.partition_results.reserve(due.len().saturating_sub(self.round.partition_results.len()));
@@ -198,30 +193,16 @@ impl Fetch {
                 find(&self.context.node.replicas, &requested.key, self.uses_topic_ids(), &mut last_topic);
             let partition = self.authorized(&requested.key, partition);
             let found = match &partition {
-                Ok(partition) => {
-                    if self.is_watching {
-                        let watching = requested.watching.take().filter(|watching| watching.is_of(partition));
-                        let watching = watching.unwrap_or_else(|| Watching::new(partition, watch, slot));
-                        watching.arm(requested.params.fetch_offset, self.limits.isolation);
-                        requested.watching = Some(watching);
-                    }
-                    let room = self.round.room(self.limits.max_bytes);
-                    let read = || match self.redirect(partition, requested.params.fetch_offset) {
-                        Some(redirect) => redirect,
-                        None => locate_one(partition, requested.params, room, self.limits, now),
-                    };
-                    let Some(found) = try_nonblocking(read) else {
-                        partitions.mark(slot);
-                        self.round.is_cut_short = true;
-                        continue;
-                    };
-                    self.hold(found)
-                }
-                Err(error) => ReadOutcome::failed(missing_partition_error(
+                Ok(partition) => self.check(partition, requested, watch, slot, now),
+                Err(error) => Some(ReadOutcome::failed(missing_partition_error(
                     &self.context.node.replicas,
                     requested,
                     *error,
-                )),
+                ))),
+            };
+            let Some(found) = found else {
+                partitions.mark(slot);
+                continue;
             };
             let (outcome, max_bytes) = (found.outcome(), clamp::limit(requested.params.max_bytes));
             self.round.is_urgent |= self.limits.replica.is_some() && requested.has_log_start_moved(&outcome);
@@ -236,6 +217,32 @@ impl Fetch {
         partitions.recycle(due);
         // A follower has its own backoff for partitions that its leader does not know yet.
         self.round.is_urgent |= is_one_missing && (self.limits.replica.is_some() || !partitions.has_known());
+    }
+
+    /// Locates the records of one partition. Returns `None` if the next scan must do so, before any response.
+    fn check(
+        &mut self,
+        partition: &Arc<Partition>,
+        requested: &mut SessionPartition,
+        watch: &Arc<Watch>,
+        slot: u32,
+        now: Millis,
+    ) -> Option<ReadOutcome> {
+        if self.is_watching {
+            let watching = requested.watching.take().filter(|watching| watching.is_of(partition));
+            let watching = watching.unwrap_or_else(|| Watching::new(partition, watch, slot));
+            watching.arm(requested.params.fetch_offset, self.limits.isolation);
+            requested.watching = Some(watching);
+        }
+        let room = self.round.room(self.limits.max_bytes);
+        let found = try_nonblocking(|| match self.redirect(partition, requested.params.fetch_offset) {
+            Some(redirect) => redirect,
+            None => locate_one(partition, requested.params, room, self.limits, now),
+        });
+        self.round.is_cut_short = found.is_none();
+        let found =
+            if self.limits.replica.is_some() { found? } else { self.round.end_wait.filter(found?)? };
+        Some(self.hold(found))
     }
 }
 
