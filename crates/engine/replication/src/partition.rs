@@ -62,7 +62,7 @@ pub use status::{LogSize, PartitionStatus};
 pub use tiered::{RemoteBatches, RemoteReadRequest, RemoteRecords};
 use unflushed_partitions::UnflushedPartitions;
 use waiters::Waiters;
-use watch::{Watcher, Watchers};
+use watch::Watchers;
 
 /// The broker services that partitions share, such as logs and configuration.
 #[derive(Debug)]
@@ -370,10 +370,6 @@ impl Partition {
         now: Millis,
     ) -> Result<PartitionOffsets, PartitionError> {
         self.with_log(current_leader_epoch, now, |_, offsets| Ok(offsets))
-    }
-
-    pub(crate) fn add_watcher(&self, watcher: Watcher) {
-        self.with_watchers(|watchers| watchers.add(watcher));
     }
 
     pub(crate) fn with_watchers(&self, change: impl FnOnce(&mut Watchers)) {

@@ -74,7 +74,6 @@ impl Partition {
         self.stand_in.is_used.store(false, Ordering::Release);
         let (image, closed) = (Arc::clone(&stand_in.image), stand_in.closed);
         stand_in.waiters.wake_all();
-        state.waiters.watchers.take_over(&mut stand_in.waiters.watchers);
         drop(stand_in);
         self.apply_image(state, &image);
         if let Some(why) = closed.filter(|why| *why != Closed::Hung) {

@@ -8,9 +8,8 @@
 //!   └─────────────── notify ◀───────────────────────────┘
 //! ```
 //!
-//! A partition has one watcher for each session that reads it, which persists between fetches. A change is
-//! reported once until the reader rearms, so the pending notifications are bounded by the number of watched
-//! partitions.
+//! A change is reported once until the reader rearms, so the pending notifications are bounded by the number of watched
+//! partitions. A partition forgets a watcher that it has woken, so a session that its client has abandoned costs an append nothing.
 
 use std::fmt;
 use std::sync::Arc;
@@ -78,16 +77,9 @@ pub struct Watching {
 }
 
 impl Watching {
-    /// Registers `watch` on `partition`. Once armed, it reports changes with `token`.
+    /// Creates the guard. Once it is armed, changes are reported to `watch` with `token`.
     #[must_use]
     pub fn new(partition: &Arc<Partition>, watch: &Arc<Watch>, token: u32) -> Self {
-        partition.add_watcher(Watcher {
-            watch: Arc::clone(watch),
-            token,
-            isolation: FetchIsolation::LogEnd,
-            offset: Offset::NONE,
-            notified_state: Notified::All,
-        });
         Self { partition: Arc::clone(partition), watch: Arc::clone(watch), token }
     }
 
@@ -105,12 +97,7 @@ impl Watching {
     /// Enables notifications from now on; call this before reading the partition. The reader waits for
     /// records at `offset` that are visible at `isolation`.
     pub fn arm(&self, offset: Offset, isolation: FetchIsolation) {
-        self.partition.with_watchers(|watchers| {
-            if let Some(watcher) = watchers.find(&self.watch, self.token) {
-                (watcher.offset, watcher.isolation, watcher.notified_state) =
-                    (offset, isolation, Notified::Nothing);
-            }
-        });
+        self.partition.with_watchers(|watchers| watchers.arm(&self.watch, self.token, offset, isolation));
     }
 }
 
@@ -120,36 +107,28 @@ impl Drop for Watching {
     }
 }
 
-/// The watchers of one partition.
+/// The armed watchers of one partition.
 #[derive(Debug, Default)]
 pub(crate) struct Watchers(Vec<Watcher>);
 
 #[derive(Debug)]
-pub(crate) struct Watcher {
+struct Watcher {
     watch: Arc<Watch>,
     token: u32,
     isolation: FetchIsolation,
     offset: Offset,
-    notified_state: Notified,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Notified {
-    Nothing,
-    /// The change was reported, but the reader was not woken.
-    Noted,
-    All,
+    /// A change was reported, but the reader was not woken.
+    is_noted: bool,
 }
 
 impl Watchers {
-    pub(crate) fn add(&mut self, watcher: Watcher) {
-        self.0.push(watcher);
-    }
-
-    /// Adds the watchers of `other`, and rearms all, since their readers may have tried to do so there.
-    pub(super) fn take_over(&mut self, other: &mut Self) {
-        self.0.append(&mut other.0);
-        self.0.iter_mut().for_each(|watcher| watcher.notified_state = Notified::Nothing);
+    fn arm(&mut self, watch: &Arc<Watch>, token: u32, offset: Offset, isolation: FetchIsolation) {
+        match self.find(watch, token) {
+            Some(known) => (known.offset, known.isolation, known.is_noted) = (offset, isolation, false),
+            None => {
+                self.0.push(Watcher { watch: Arc::clone(watch), token, isolation, offset, is_noted: false });
+            }
+        }
     }
 
     fn find(&mut self, watch: &Arc<Watch>, token: u32) -> Option<&mut Watcher> {
@@ -170,35 +149,25 @@ impl Watchers {
     /// Returns whether a consumer has read everything below `high_watermark` and is waiting for more, or will
     /// be.
     pub(crate) fn await_commit(&self, high_watermark: Offset) -> bool {
-        self.0.iter().any(|it| {
-            it.isolation != FetchIsolation::LogEnd
-                && it.notified_state != Notified::All
-                && it.offset >= high_watermark
-        })
+        self.0.iter().any(|it| it.isolation != FetchIsolation::LogEnd && it.offset >= high_watermark)
     }
 
     /// Returns whether a watcher waits for the last stable offset.
     pub(crate) fn await_stable(&self) -> bool {
-        self.0
-            .iter()
-            .any(|it| it.isolation == FetchIsolation::TxnCommitted && it.notified_state != Notified::All)
+        self.0.iter().any(|it| it.isolation == FetchIsolation::TxnCommitted)
     }
 
     /// Wakes the watchers at `isolation`, whose visible end has advanced to `end`. Readers at stricter levels
     /// see the change on their next read.
     #[inline]
     pub(crate) fn moved(&mut self, isolation: FetchIsolation, end: Offset) {
-        for watcher in &mut self.0 {
-            if watcher.isolation == isolation && end > watcher.offset {
-                watcher.notify(Notified::All);
-            }
-        }
+        self.wake_if(|watcher| watcher.isolation == isolation && end > watcher.offset);
     }
 
     /// Marks the partition as changed without waking readers, so that their next response carries the new
     /// high watermark.
     pub(crate) fn note(&mut self) {
-        self.0.iter_mut().for_each(|watcher| watcher.notify(Notified::Noted));
+        self.0.iter_mut().for_each(Watcher::note);
     }
 
     /// Wakes the followers, because one that is elected without the new log start offset serves the deleted records again.
@@ -210,31 +179,28 @@ impl Watchers {
     /// Wakes the watchers that may wait for `offset`, which includes consumers that skip empty batches to get there. Callback
     /// watchers are always notified, since they may read at any offset.
     pub(crate) fn wake_at(&mut self, offset: Offset) {
-        for watcher in &mut self.0 {
-            if watcher.offset <= offset || watcher.watch.callback.is_some() {
-                watcher.notify(Notified::All);
-            }
-        }
+        self.wake_if(|watcher| watcher.offset <= offset || watcher.watch.callback.is_some());
     }
 
     /// Wakes all watchers, because the partition was deleted, went offline or changed leader.
     pub(crate) fn wake_all(&mut self) {
-        self.0.iter_mut().for_each(|watcher| watcher.notify(Notified::All));
+        self.wake_if(|_| true);
+    }
+
+    #[inline]
+    fn wake_if(&mut self, is_due: impl Fn(&Watcher) -> bool) {
+        for mut watcher in self.0.extract_if(.., |watcher| is_due(watcher)) {
+            watcher.note();
+            watcher.watch.wake();
+        }
     }
 }
 
 impl Watcher {
     #[inline]
-    fn notify(&mut self, what: Notified) {
-        if self.notified_state >= what {
-            return;
-        }
-        if self.notified_state == Notified::Nothing {
+    fn note(&mut self) {
+        if !std::mem::replace(&mut self.is_noted, true) {
             self.watch.notify(self.token);
-        }
-        self.notified_state = what;
-        if what == Notified::All {
-            self.watch.wake();
         }
     }
 }
@@ -242,16 +208,6 @@ impl Watcher {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    fn watcher(watch: &Arc<Watch>, token: u32, isolation: FetchIsolation, offset: i64) -> Watcher {
-        Watcher {
-            watch: Arc::clone(watch),
-            token,
-            isolation,
-            offset: Offset(offset),
-            notified_state: Notified::Nothing,
-        }
-    }
 
     fn changed_tokens(watch: &Watch) -> Vec<u32> {
         let mut tokens = Vec::new();
@@ -263,8 +219,8 @@ mod tests {
     async fn watcher_is_notified_once_when_its_records_arrive() {
         let watch = Arc::new(Watch::default());
         let mut watchers = Watchers::default();
-        watchers.add(watcher(&watch, 3, FetchIsolation::HighWatermark, 5));
-        watchers.add(watcher(&watch, 4, FetchIsolation::LogEnd, 7));
+        watchers.arm(&watch, 3, Offset(5), FetchIsolation::HighWatermark);
+        watchers.arm(&watch, 4, Offset(7), FetchIsolation::LogEnd);
         watchers.moved(FetchIsolation::LogEnd, Offset(7));
         watchers.moved(FetchIsolation::HighWatermark, Offset(5));
         assert!(changed_tokens(&watch).is_empty(), "nothing that they have not read");
@@ -276,7 +232,8 @@ mod tests {
         watch.notified().await;
         assert!(changed_tokens(&watch).is_empty(), "already reported");
 
-        watchers.find(&watch, 3).unwrap().notified_state = Notified::Nothing;
+        assert_eq!(watchers.0.len(), 1, "a reader that never returns is not visited again");
+        watchers.arm(&watch, 3, Offset(5), FetchIsolation::HighWatermark);
         watchers.moved(FetchIsolation::HighWatermark, Offset(6));
         watchers.moved(FetchIsolation::HighWatermark, Offset(7));
         assert_eq!(changed_tokens(&watch), [3]);
@@ -286,8 +243,8 @@ mod tests {
     fn removed_watcher_is_not_notified() {
         let watch = Arc::new(Watch::default());
         let mut watchers = Watchers::default();
-        watchers.add(watcher(&watch, 0, FetchIsolation::LogEnd, 0));
-        watchers.add(watcher(&watch, 1, FetchIsolation::TxnCommitted, 0));
+        watchers.arm(&watch, 0, Offset(0), FetchIsolation::LogEnd);
+        watchers.arm(&watch, 1, Offset(0), FetchIsolation::TxnCommitted);
         assert!(watchers.await_stable() && watchers.await_commit(Offset(0)));
         watchers.remove(&watch, 1);
         assert!(!watchers.await_stable() && !watchers.await_commit(Offset(0)));
