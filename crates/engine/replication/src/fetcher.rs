@@ -9,29 +9,33 @@
 //!
 //! The endpoint keeps a fetch session with the leader and receives only the partitions whose fetch position
 //! has changed, so idle partitions cost nothing. The next fetch does not wait for the fsync: durable ends are
-//! reported while it is outstanding (`unflushed.rs`).
+//! reported while it is outstanding (`unflushed.rs`). Nor does it wait for a checkpoint (`log_starts.rs`), or for a partition that is busy.
 
 mod disk_work;
+mod endpoint;
+mod log_starts;
+mod mailbox;
 mod unflushed;
 
 use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use bytes::Bytes;
-use model::{LeaderEpoch, Millis, Offset, Uuid};
-use parking_lot::Mutex;
-use tokio::sync::Notify;
+use model::{LeaderEpoch, Millis, Offset};
 use tokio::time::{Instant, sleep, sleep_until};
 
-use crate::counters::Counter;
 use crate::follower::FetchPosition;
 use crate::partition::restarting::Restart;
-use crate::partition::{LeaderOffsets, Partition, PartitionError};
+use crate::partition::{Partition, PartitionError};
 use crate::throttle::Rate;
 use disk_work::{Append, Stuck, wait_until_durable};
-pub use unflushed::DurableEndReporter;
-use unflushed::{NoReports, Unflushed};
+pub use endpoint::{
+    Answer, DurableEndReporter, EndpointError, Fetched, LeaderEndpoint, PartitionFetch, PartitionKey,
+};
+use log_starts::LogStarts;
+use mailbox::Command;
+pub use mailbox::Mailbox;
+use unflushed::Unflushed;
 
 /// Backoff after the first error. It doubles with each further error, up to `replica.fetch.backoff.ms`.
 const BACKOFF_MIN: Duration = Duration::from_millis(20);
@@ -51,110 +55,6 @@ const UNFLUSHED_BYTES_MAX: usize = 16 << 20;
 const THROTTLED_MIN: Duration = Duration::from_millis(50);
 /// Maximum delay before a throttled partition is rechecked, since the limit may have changed.
 const THROTTLED_MAX: Duration = Duration::from_secs(1);
-
-/// A partition by topic id and index.
-pub type PartitionKey = (Uuid, i32);
-
-/// The fetch request for one partition.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct PartitionFetch {
-    pub key: PartitionKey,
-    pub topic: Arc<str>,
-    pub position: FetchPosition,
-}
-
-/// The leader's response for one partition.
-#[derive(Clone, Debug)]
-pub struct Fetched {
-    pub key: PartitionKey,
-    pub answer: Answer,
-}
-
-#[derive(Clone, Debug)]
-pub enum Answer {
-    Records {
-        records: Bytes,
-        offsets: LeaderOffsets,
-    },
-    /// The logs diverge: the largest epoch that both may share, and its end offset on the leader.
-    Diverging {
-        epoch: LeaderEpoch,
-        end_offset: Offset,
-    },
-    /// The offset is below the leader's log start offset.
-    OutOfRange {
-        log_start_offset: Offset,
-    },
-    /// The offset is in the leader's log, but only in remote storage.
-    MovedToTieredStorage,
-    /// The leader or its epoch has changed, or the leader cannot serve the partition now.
-    Refused(String),
-}
-
-/// The leader did not respond or has lost the fetch session. All partitions are requested again.
-#[derive(Clone, Debug, thiserror::Error)]
-#[error("{reason}")]
-pub struct EndpointError {
-    pub reason: String,
-    /// The leader is reachable and only the session is lost, so no backoff is needed.
-    pub is_session_lost: bool,
-}
-
-/// The connection to one leader broker. The server implements it over the network.
-pub trait LeaderEndpoint: Send {
-    /// Limits how long the next fetch waits for records. `None` leaves it at the configured time.
-    fn limit_wait(&mut self, _limit: Option<Duration>) {}
-    /// Returns the channel for durable ends during the next fetch, or `None` if the leader learns them only from fetches.
-    fn reporter(&self) -> Option<impl DurableEndReporter + use<Self>> {
-        None::<NoReports>
-    }
-    /// Fetches with updated positions for `changed`, without `forgotten`, and with the previous positions for
-    /// all other partitions. Waits for records as long as configured. If `interrupted` completes first, asks the leader to
-    /// respond at once. If the leader does not, returns `None` and the session state is lost. A response that has started to arrive is
-    /// always read to its end.
-    fn fetch(
-        &mut self,
-        changed: Vec<PartitionFetch>,
-        forgotten: Vec<(PartitionKey, Arc<str>)>,
-        interrupted: impl Future<Output = ()> + Send,
-    ) -> impl Future<Output = Result<Option<Vec<Fetched>>, EndpointError>> + Send;
-}
-
-/// The command queue of a fetcher.
-#[derive(Debug, Default)]
-pub struct Mailbox {
-    commands: Mutex<Vec<Command>>,
-    signal: Notify,
-    /// Number of fetches that got a response.
-    pub answered: Counter,
-}
-
-#[derive(Debug)]
-enum Command {
-    Follow(Arc<Partition>, LeaderEpoch),
-    Leave(PartitionKey),
-    Stop,
-}
-
-impl Mailbox {
-    /// Starts following this partition, which the fetcher's leader leads in `leader_epoch`.
-    pub fn follow(&self, partition: &Arc<Partition>, leader_epoch: LeaderEpoch) {
-        self.send(Command::Follow(Arc::clone(partition), leader_epoch));
-    }
-
-    pub fn leave(&self, key: PartitionKey) {
-        self.send(Command::Leave(key));
-    }
-
-    pub fn stop(&self) {
-        self.send(Command::Stop);
-    }
-
-    fn send(&self, command: Command) {
-        self.commands.lock().push(command);
-        self.signal.notify_one();
-    }
-}
 
 #[derive(Debug)]
 struct Followed {
@@ -199,6 +99,7 @@ pub struct Fetcher<E> {
     /// Partitions to remove from the session, with their topic names.
     forgotten: HashMap<PartitionKey, Arc<str>>,
     unflushed: Unflushed,
+    log_starts: LogStarts,
     condemned_checked_at: Instant,
     failures: u32,
 }
@@ -215,6 +116,7 @@ impl<E: LeaderEndpoint> Fetcher<E> {
             delayed: Vec::new(),
             forgotten: HashMap::new(),
             unflushed: Unflushed::default(),
+            log_starts: LogStarts::default(),
             condemned_checked_at: Instant::now(),
             failures: 0,
         }
@@ -232,9 +134,13 @@ impl<E: LeaderEndpoint> Fetcher<E> {
         }
         if self.condemned_checked_at.elapsed() >= CONDEMNED_CHECK_INTERVAL {
             self.condemned_checked_at = Instant::now();
-            let condemned = self.partitions.iter().filter(|(_, it)| it.partition.is_condemned());
+            let condemned = self
+                .partitions
+                .iter()
+                .filter(|(_, it)| !it.partition.is_busy() && it.partition.is_condemned());
             self.dirty.extend(condemned.map(|(key, _)| *key));
         }
+        self.log_starts.maybe_store(&self.mailbox);
         let changed = self.changed();
         if self.partitions.values().any(|followed| followed.requested.is_some()) {
             self.round(changed).await;
@@ -252,6 +158,12 @@ impl<E: LeaderEndpoint> Fetcher<E> {
             match command {
                 Command::Stop => return true,
                 Command::Leave(key) => self.forget(key),
+                Command::LogStartsStored { keys, has_failed } => {
+                    self.log_starts.is_storing = false;
+                    // The log directory has logged a failure. The leader repeats its offsets when a partition rejoins the session.
+                    keys.into_iter()
+                        .for_each(|key| if has_failed { self.delay(key) } else { self.dirty.push(key) });
+                }
                 Command::Follow(partition, leader_epoch) => {
                     let key = (partition.topic_id(), partition.id().partition);
                     self.forget(key);
@@ -313,7 +225,7 @@ impl<E: LeaderEndpoint> Fetcher<E> {
                 continue;
             }
             followed.stuck.take_if(|stuck| stuck.is_finished());
-            if followed.stuck.is_some() {
+            if followed.stuck.is_some() || followed.partition.is_busy() {
                 refused.push((key, PartitionError::Hung));
                 continue;
             }
@@ -488,13 +400,20 @@ impl<E: LeaderEndpoint> Fetcher<E> {
         let (results, mut stuck) = disk_work::append(appends, (self.clock)()).await;
         let mut results = results.into_iter();
         for Fetched { key, answer } in fetched {
-            let (Answer::Records { .. }, Some(followed)) = (answer, self.partitions.get_mut(key)) else {
+            let (Answer::Records { offsets, .. }, Some(followed)) = (answer, self.partitions.get_mut(key))
+            else {
                 continue;
             };
             let appended = results.next().unwrap_or_else(|| {
                 followed.stuck = stuck.take();
                 Err(PartitionError::Hung)
             });
+            if appended.is_ok()
+                && followed.requested.is_some_and(|it| it.log_start_offset < offsets.log_start_offset)
+                && followed.partition.has_unstored_log_start()
+            {
+                self.log_starts.waiting.insert(*key, Arc::clone(&followed.partition));
+            }
             let unflushed =
                 |end| self.unflushed.insert(*key, &followed.partition, followed.leader_epoch, end);
             let done = appended.map(|end| end.into_iter().for_each(unflushed));
@@ -510,26 +429,6 @@ impl<E: LeaderEndpoint> Fetcher<E> {
             self.refused(key, &error);
         } else if let Some(followed) = self.partitions.get_mut(&key) {
             followed.failures = 0;
-        }
-    }
-
-    /// Checkpoints the log start offsets that these responses advanced, so that the next fetch can report them.
-    async fn store_log_starts(&mut self, fetched: &[Fetched]) {
-        let advanced = |Fetched { key, answer }: &Fetched| {
-            let Answer::Records { offsets, .. } = answer else { return None };
-            let followed = self.partitions.get(key)?;
-            let is_advanced = offsets.log_start_offset > followed.requested?.log_start_offset
-                && followed.partition.has_unstored_log_start();
-            is_advanced.then(|| (*key, Arc::clone(&followed.partition)))
-        };
-        let (keys, partitions): (Vec<_>, Vec<_>) = fetched.iter().filter_map(advanced).unzip();
-        let Some(logs) = partitions.first().map(|first| Arc::clone(first.log_manager())) else { return };
-        if !matches!(
-            disk_work::run(&logs, move || Partition::store_log_starts(&partitions)).await,
-            Ok(Ok(()))
-        ) {
-            // The log directory has logged the error. The leader repeats its offsets when a partition rejoins the session.
-            keys.into_iter().for_each(|key| self.delay(key));
         }
     }
 
@@ -552,7 +451,6 @@ impl<E: LeaderEndpoint> Fetcher<E> {
 
     async fn take(&mut self, fetched: Vec<Fetched>) {
         let received = self.append(&fetched).await;
-        self.store_log_starts(&fetched).await;
         self.restart_together(&fetched).await;
         for Fetched { key, answer } in fetched {
             let Some(followed) = self.partitions.get(&key) else { continue };

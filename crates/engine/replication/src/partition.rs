@@ -4,6 +4,7 @@
 //! restarted across an fsync. The log is opened on first use, so that a broker with many idle partitions starts at once and uses
 //! few resources.
 
+mod busy;
 mod committed;
 mod compaction;
 mod consumer_view;
@@ -30,6 +31,7 @@ pub mod watch;
 
 use std::fmt;
 use std::io;
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, OnceLock, Weak};
 
 use metadata::PartitionImage;
@@ -119,6 +121,8 @@ pub struct Partition {
     this: Weak<Self>,
     state: Mutex<State>,
     stand_in: StandIn,
+    /// The last result of [`Self::is_busy`].
+    was_busy: AtomicBool,
     pub counters: PartitionCounters,
 }
 
@@ -219,6 +223,7 @@ impl Partition {
             state: Mutex::new(State::new(Arc::clone(&image), settings.config.view())),
             stand_in: StandIn::new(image),
             settings,
+            was_busy: AtomicBool::new(false),
             counters: PartitionCounters::default(),
         })
     }

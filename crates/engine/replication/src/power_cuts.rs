@@ -52,7 +52,7 @@ fn assert_durable(fs: &SimFs, start: Offset, end: Offset) {
     }
 }
 
-/// A leader that checks each fetch position against the follower's disk, and stops the fetcher after its last response.
+/// A leader that checks each fetch position against the follower's disk, and stops the fetcher once each response has led to one.
 struct Checking<'a> {
     fs: SimFs,
     mailbox: Arc<Mailbox>,
@@ -65,8 +65,14 @@ impl LeaderEndpoint for Checking<'_> {
         &mut self,
         changed: Vec<PartitionFetch>,
         _: Vec<(PartitionKey, Arc<str>)>,
-        _: impl Future<Output = ()> + Send,
+        interrupted: impl Future<Output = ()> + Send,
     ) -> Result<Option<Vec<Fetched>>, EndpointError> {
+        if changed.is_empty() {
+            tokio::time::timeout(Duration::from_secs(120), interrupted)
+                .await
+                .expect("the log start is stored");
+            return Ok(Some(Vec::new()));
+        }
         for PartitionFetch { position, .. } in changed {
             assert_durable(&self.fs, position.log_start_offset, position.durable_end);
             self.reported.push((position.log_start_offset.0, position.durable_end.0));

@@ -32,6 +32,10 @@ pub(super) struct Append {
 
 impl Append {
     fn run(self, now: Millis) -> Appended {
+        if self.partition.is_busy() {
+            // The records are fetched again.
+            return Err(PartitionError::Hung);
+        }
         self.partition.append_as_follower(self.leader_epoch, self.records, self.offsets, now)
     }
 }

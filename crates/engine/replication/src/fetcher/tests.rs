@@ -1,14 +1,16 @@
+use bytes::Bytes;
 use metadata::{MoveTerms, PartitionImage};
 use model::{
     BatchBuilder, BrokerEpoch, BrokerId, EndTxnMarker, ProducerEpoch, ProducerId, TopicPartition,
-    TransactionMarker,
+    TransactionMarker, Uuid,
 };
+use parking_lot::Mutex;
 use storage::log::LogConfig;
 use storage::sim_fs::SimFs;
 use storage::validate::{ValidationRules, validate};
 
 use super::*;
-use crate::partition::{Host, ReadRequest, ReplicaState};
+use crate::partition::{Host, LeaderOffsets, ReadRequest, ReplicaState};
 use crate::testing::{NOW, TOPIC_ID, host, log_manager};
 
 /// A leader that returns no records.
@@ -486,4 +488,41 @@ async fn an_idle_log_that_is_condemned_without_a_metadata_change_is_discarded() 
     sleep(CONDEMNED_CHECK_INTERVAL).await;
     fetcher.step().await;
     assert!(!log.is_condemned());
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_busy_partition_is_skipped_and_catches_up_later() {
+    let mut fetcher = moving(2, &[BrokerId(1)], 1_000);
+    fetcher.step().await;
+    let [busy, other] =
+        [0, 1].map(|index| fetcher.partitions[&(TOPIC_ID, index)].partition.open_local(NOW).unwrap());
+    for (locked, growing) in [(&busy, &other), (&other, &busy)] {
+        let _locked = locked.lock().unwrap();
+        let end = || growing.lock().unwrap().log_end_offset().0;
+        let before = end();
+        for _ in 0..5 {
+            fetcher.step().await;
+        }
+        assert!(end() > before);
+    }
+}
+
+#[tokio::test]
+async fn a_new_log_start_is_reported_once_it_is_stored_and_no_fetch_waits_for_that() {
+    let config = LogConfig { flush_messages: i64::MAX, ..LogConfig::default() };
+    let (partition, mailbox) =
+        (follower(&SimFs::new(), &TopicPartition::new("orders", 0), config), Arc::new(Mailbox::default()));
+    mailbox.follow(&partition, LeaderEpoch(0));
+    let mut fetcher = Fetcher::new(Silent, Arc::clone(&mailbox), || NOW, Duration::ZERO);
+    fetcher.step().await;
+    let (key, offsets) =
+        ((TOPIC_ID, 0), LeaderOffsets { high_watermark: Offset(1), log_start_offset: Offset(1) });
+    fetcher.take(vec![Fetched { key, answer: Answer::Records { records: Bytes::new(), offsets } }]).await;
+    fetcher.step().await;
+    assert_eq!(fetcher.partitions[&key].requested.unwrap().log_start_offset, Offset(0));
+    while mailbox.commands.lock().is_empty() {
+        mailbox.signal.notified().await;
+    }
+    fetcher.step().await;
+    assert_eq!(fetcher.partitions[&key].requested.unwrap().log_start_offset, Offset(1));
 }

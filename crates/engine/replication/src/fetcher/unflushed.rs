@@ -11,23 +11,8 @@ use std::sync::Arc;
 use model::{LeaderEpoch, Offset};
 use tokio::time::sleep;
 
-use super::{BACKOFF_MIN, PartitionKey};
+use super::{BACKOFF_MIN, DurableEndReporter, PartitionKey};
 use crate::partition::{Partition, Signal};
-
-/// Sends reports that belong to one fetch. The leader ignores them after the next one.
-pub trait DurableEndReporter: Send + Sync {
-    /// Returns whether the report was sent. It can be lost only together with the fetch.
-    fn report(&self, durable_ends: &[(PartitionKey, Offset)]) -> impl Future<Output = bool> + Send;
-}
-
-/// The reporter of an endpoint that has none.
-pub(super) enum NoReports {}
-
-impl DurableEndReporter for NoReports {
-    async fn report(&self, _: &[(PartitionKey, Offset)]) -> bool {
-        match *self {}
-    }
-}
 
 /// The partitions whose log end no fetch has stated as durable yet.
 #[derive(Debug, Default)]
@@ -102,7 +87,12 @@ impl Unflushed {
         let Some(reporter) = reporter else { return pending().await };
         loop {
             self.advanced.clear();
+            let mut has_busy = false;
             for (key, entry) in self.partitions.iter_mut().filter(|(_, entry)| entry.sent < entry.end) {
+                if entry.partition.is_busy() {
+                    has_busy = true;
+                    continue;
+                }
                 // If the partition is gone or its disk hangs, its next use reports that.
                 let durable_end = entry.partition.watch_durable_end(entry.leader_epoch, &self.signal);
                 if let Some(durable_end) = durable_end.ok().filter(|end| *end > entry.sent) {
@@ -114,7 +104,11 @@ impl Unflushed {
             while !self.advanced.is_empty() && !reporter.report(&self.advanced).await {
                 sleep(BACKOFF_MIN).await;
             }
-            self.signal.notified().await;
+            tokio::select! {
+                biased;
+                () = self.signal.notified() => {}
+                () = async { sleep(BACKOFF_MIN).await }, if has_busy => {}
+            }
         }
     }
 }

@@ -149,6 +149,13 @@ pub fn lock_unless<T>(mutex: &Mutex<T>, is_hung: impl Fn() -> bool) -> Option<Mu
     })
 }
 
+/// Like [`lock`], but gives up after `wait`.
+#[inline]
+pub fn lock_within<T>(mutex: &Mutex<T>, wait: Duration) -> Option<MutexGuard<'_, T>> {
+    let soon = mutex.try_lock().or_else(|| mutex.try_lock_for(wait.min(LOCK_WAIT_MAX)));
+    soon.or_else(|| (wait > LOCK_WAIT_MAX).then(|| run_blocking(|| mutex.try_lock_for(wait)))?)
+}
+
 /// Keeps one serving thread out of writes. Even a write to the page cache waits if its disk hangs, and no other thread can take
 /// over from one that is already waiting.
 #[derive(Debug)]

@@ -393,11 +393,20 @@ impl Log {
         Ok(())
     }
 
+    /// Returns whether the last purge has just started a segment, which is still small. Kafka Streams deletes all records of its
+    /// repartition topics twice a minute, and a roll for each would cost several syncs and free little.
+    fn is_purged_often(&self, now: Millis) -> bool {
+        const INTERVAL_MS: u64 = 600_000;
+        const SMALL_BYTES: u64 = 16 << 20;
+        let small = self.stored.as_ref().filter(|stored| stored.active().size < SMALL_BYTES);
+        small.and_then(|stored| stored.purged_at).is_some_and(|at| now.0.abs_diff(at.0) < INTERVAL_MS)
+    }
+
     /// Applies Kafka's roll conditions: the segment is too large or too old, an index is full, or the offsets
     /// exceed the range of the indexes.
     fn must_roll(&mut self, headers: &[BatchHeader], bytes: u64, now: Millis) -> Result<bool, StorageError> {
         let (config, jitter) = (&self.config, self.roll_jitter_ms());
-        let is_deleted = self.is_active_segment_deleted();
+        let is_deleted = self.is_active_segment_deleted() && !self.is_purged_often(now);
         let Some(stored) = &mut self.stored else { return Ok(false) };
         let Some(last) = headers.last() else { return Ok(false) };
         let active = stored.active_mut();
@@ -471,6 +480,7 @@ impl Log {
         self.check_open()?;
         self.catch_up()?;
         self.store_snapshot(base_offset)?;
+        let purged_at = self.is_active_segment_deleted().then_some(now);
         let Some(stored) = &mut self.stored else { return Ok(()) };
         let segment = Segment::new(&self.location, base_offset, now);
         let new_len = segment.create_file_of(self.config.file_bytes())?;
@@ -495,6 +505,7 @@ impl Log {
         stored.forget_recent();
         stored.held = None;
         stored.file_len = new_len;
+        stored.purged_at = purged_at;
         Ok(())
     }
 }

@@ -35,6 +35,8 @@ pub(crate) struct Stored {
     pub(super) newest: Option<Arc<NewestBatches>>,
     /// Time of the last addition to `recent`.
     pub(super) appended: Option<Millis>,
+    /// When the active segment was started, if that was because all earlier records were deleted.
+    pub(super) purged_at: Option<Millis>,
     pub(crate) unsynced: Unsynced,
     /// A failed write left bytes after the active segment's last batch. See `catch_up.rs`.
     pub(super) has_torn_end: bool,
@@ -92,6 +94,7 @@ impl Stored {
             recent: RecentBatches::default(),
             newest: None,
             appended: None,
+            purged_at: None,
             unsynced: Unsynced::default(),
             has_torn_end: false,
             unindexed: Vec::new(),

@@ -6,6 +6,7 @@ use std::ops::{Deref, DerefMut, Range};
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU32, Ordering};
 use std::sync::{Arc, Weak};
+use std::time::Duration;
 
 use model::{Offset, TopicPartition, Uuid};
 use parking_lot::{MappedMutexGuard, Mutex, MutexGuard, RwLock};
@@ -219,6 +220,13 @@ impl ManagedLog {
     pub fn responds(&self) -> bool {
         let is_hung = || self.dir.device().is_hung();
         !is_hung() && (!self.log.is_locked() || serving::lock_unless(&self.log, is_hung).is_some())
+    }
+
+    /// Returns whether the log stays locked for all of `wait`.
+    #[inline]
+    #[must_use]
+    pub fn is_locked_for(&self, wait: Duration) -> bool {
+        self.log.is_locked() && serving::lock_within(&self.log, wait).is_none()
     }
 
     /// Returns whether the log may keep files open until they are synced. Does not wait.

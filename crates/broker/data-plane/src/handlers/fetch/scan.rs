@@ -16,6 +16,9 @@ use super::read::{ReadOutcome, Room, locate_one};
 use super::unknown_end::EndWait;
 use crate::fetch_session::{FetchKey, SessionPartition, Urgency};
 
+/// Interval at which a follower's fetch returns to a busy partition.
+const BUSY_PAUSE: Duration = Duration::from_millis(20);
+
 /// The results collected so far. A partition that has not changed keeps its result while the request waits.
 #[derive(Default)]
 pub(super) struct ScanResults {
@@ -228,6 +231,11 @@ impl Fetch {
         slot: u32,
         now: Millis,
     ) -> Option<ReadOutcome> {
+        if self.limits.replica.is_some() && partition.is_busy() {
+            let mut skipped = requested.unchanged();
+            (skipped.has_more, skipped.throttled) = (true, Some(Throttled::Paused(BUSY_PAUSE)));
+            return Some(ReadOutcome::Read(skipped));
+        }
         if self.is_watching {
             let watching = requested.watching.take().filter(|watching| watching.is_of(partition));
             let watching = watching.unwrap_or_else(|| Watching::new(partition, watch, slot));

@@ -219,3 +219,17 @@ fn a_follower_removes_an_active_segment_that_has_only_deleted_records() {
         assert_eq!(log.lock().unwrap().remove_old_segments(Offset(2)).unwrap(), 1);
     }
 }
+
+#[test]
+fn frequent_purges_share_a_segment() {
+    let logs = open(&SimFs::new(), &["/a"]);
+    let log = logs.get_or_create(&partition("orders", 0), id(7), LogConfig::default(), NOW).unwrap();
+    logs.write_checkpoints();
+    for end in 1..=20 {
+        append(&log, &[NOW.0]);
+        log.lock().unwrap().delete_records_before(Offset(end)).unwrap();
+    }
+    assert_eq!(log.lock().unwrap().segment_count(), 2);
+    logs.enforce_retention(&|_: &_| None, &|_| true, NOW);
+    assert_eq!(log.lock().unwrap().size_bytes(), 0);
+}
