@@ -38,6 +38,7 @@ use metadata::PartitionImage;
 use model::{BrokerEpoch, BrokerId, LeaderEpoch, Millis, Offset, TopicPartition, Uuid};
 use parking_lot::{Mutex, MutexGuard};
 use storage::ConfigView;
+use storage::fs::read_limit::ReadLimited;
 use storage::log::Writers;
 use storage::log::{AppendError, AppendInfo, Log, LogConfig, StorageError, TimestampOffset};
 use storage::log_manager::{LogListener, LogManager, ManagedLog};
@@ -125,6 +126,8 @@ pub struct Partition {
     was_busy: AtomicBool,
     pub counters: PartitionCounters,
 }
+
+type StateGuard<'a> = ReadLimited<MutexGuard<'a, State>>;
 
 #[derive(Debug)]
 struct State {
@@ -431,7 +434,7 @@ impl Partition {
 
     /// Locks the state and opens the log, after checking that this broker leads in the client's leader epoch,
     /// `requested`.
-    fn leading(&self, requested: LeaderEpoch, now: Millis) -> Result<MutexGuard<'_, State>, PartitionError> {
+    fn leading(&self, requested: LeaderEpoch, now: Millis) -> Result<StateGuard<'_>, PartitionError> {
         let mut state = self.lock();
         if state.open.as_ref().is_some_and(|open| open.log.dir().is_offline()) {
             Self::shut(&mut state, Closed::Offline);

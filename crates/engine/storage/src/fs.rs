@@ -14,6 +14,7 @@ pub(crate) mod in_memory;
 mod map_cache;
 mod map_window;
 pub mod mapped_reads;
+pub mod read_limit;
 mod real_fs;
 pub mod serving;
 mod watched_fs;

@@ -191,7 +191,8 @@ impl SimFs {
         };
         let observer = self.observer.lock().clone();
         if let Some(observer) = observer {
-            observer(self);
+            // It opens crash images, while this thread may hold a log's lock.
+            crate::fs::read_limit::Exemption::Opening.run(|| observer(self));
         }
         result
     }

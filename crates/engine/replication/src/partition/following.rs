@@ -8,14 +8,13 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use model::{BatchHeader, BrokerId, LeaderEpoch, Millis, Offset, Uuid};
-use parking_lot::MutexGuard;
 use storage::fs::serving::run_blocking;
 use storage::log::Log;
 use storage::log_manager::LogManager;
 
 use super::compaction::Truncation;
 use super::open::{OpenPartition, Role};
-use super::{Closed, Partition, PartitionError, Signal, State, failed};
+use super::{Closed, Partition, PartitionError, Signal, State, StateGuard, failed};
 use crate::follower::{Epochs, FetchPosition, high_watermark, truncation_offset};
 use crate::throttle::Rate;
 
@@ -333,7 +332,7 @@ impl Partition {
         &self,
         leader_epoch: LeaderEpoch,
         now: Millis,
-    ) -> Result<MutexGuard<'_, State>, PartitionError> {
+    ) -> Result<StateGuard<'_>, PartitionError> {
         let mut state = self.lock();
         if state.open.as_ref().is_some_and(|open| open.log.dir().is_offline()) {
             Self::shut(&mut state, Closed::Offline);

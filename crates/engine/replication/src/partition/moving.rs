@@ -7,6 +7,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use model::{Millis, Offset};
 use storage::CopyPosition;
+use storage::fs::read_limit::Exemption;
 use storage::log::{Log, LogSlice, StorageError};
 use storage::log_manager::{FutureLog, LogGone, ManagedLog};
 use timebase::Monotonic;
@@ -58,13 +59,15 @@ impl Partition {
         let log = Arc::clone(&self.ensure_open(&mut state, now)?.log);
         let future = self.future(now)?;
         let mut rounds = 0;
-        while !copy_round(&log, &future, max_bytes, now, (self.host.monotonic_clock)())?.is_complete {
+        let round = || copy_round(&log, &future, max_bytes, now, (self.host.monotonic_clock)());
+        while !Exemption::Moving.run(round)?.is_complete {
             rounds += 1;
             if rounds == LAST_ROUNDS {
                 return Ok(false);
             }
         }
-        let replaced = self.host.log_manager.replace_by_future(&self.id, self.settings.config.clone(), now);
+        let replaced = Exemption::Moving
+            .run(|| self.host.log_manager.replace_by_future(&self.id, self.settings.config.clone(), now));
         let new = match replaced {
             Ok(new) => new,
             Err(error) => {

@@ -5,13 +5,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use model::{BrokerId, LeaderEpoch, Millis, Offset, clamp};
-use parking_lot::MutexGuard;
 use storage::fs::serving::{run_blocking, run_blocking_read};
 use storage::log::StorageError;
 use storage::log_manager::{LogGone, ManagedLog};
 use timebase::Monotonic;
 
-use super::{Partition, PartitionError, State};
+use super::{Partition, PartitionError, State, StateGuard};
 use crate::leader::{Effect, Effects, Event, Leader, LeaderConfig, Leadership};
 use metadata::{LeaderRecoveryState, PartitionImage};
 
@@ -234,7 +233,7 @@ impl Partition {
 
     /// Checkpoints a new log before it rolls its second segment. Releases the lock first, since this blocks
     /// on disk I/O.
-    pub(super) fn note_in_checkpoints(&self, state: MutexGuard<'_, State>) -> Result<(), PartitionError> {
+    pub(super) fn note_in_checkpoints(&self, state: StateGuard<'_>) -> Result<(), PartitionError> {
         let log = state.open.as_ref().map(|open| Arc::clone(&open.log)).ok_or(PartitionError::Deleted)?;
         drop(state);
         run_blocking(|| self.host.log_manager.note_in_checkpoints(&log)).map_err(PartitionError::Storage)

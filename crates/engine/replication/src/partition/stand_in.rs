@@ -10,10 +10,11 @@ use std::sync::{Arc, OnceLock};
 
 use metadata::PartitionImage;
 use parking_lot::{Mutex, MutexGuard};
+use storage::fs::read_limit::ReadLimited;
 use storage::fs::serving;
 
 use super::open::OpenPartition;
-use super::{Closed, Partition, State};
+use super::{Closed, Partition, State, StateGuard};
 
 #[derive(Debug)]
 pub(super) struct StandIn {
@@ -33,18 +34,18 @@ impl StandIn {
 impl Partition {
     /// Locks the state, and brings it up to date with the topic's settings.
     #[inline]
-    pub(super) fn lock(&self) -> MutexGuard<'_, State> {
+    pub(super) fn lock(&self) -> StateGuard<'_> {
         let responds =
             |state: &MutexGuard<'_, State>| state.open.as_ref().is_none_or(|open| open.log.responds());
         let state = self.state.try_lock().or_else(|| self.wait_for_lock());
-        let Some(mut state) = state.filter(responds) else { return self.lock_stand_in() };
+        let Some(mut state) = state.filter(responds) else { return ReadLimited::new(self.lock_stand_in()) };
         if state.config.refresh() {
             self.config_changed(&mut state);
         }
         if self.stand_in.is_used.load(Ordering::Acquire) {
             self.catch_up(&mut state);
         }
-        state
+        ReadLimited::new(state)
     }
 
     #[cold]

@@ -12,6 +12,7 @@ use model::Millis;
 use parking_lot::RwLock;
 
 use super::device::Device;
+use super::read_limit::count_read;
 use super::serving::InlineWrites;
 use super::{BackgroundWrite, File, FileCache, Fs, JournalSizes, Open, Viewed};
 
@@ -202,6 +203,7 @@ impl File for WatchedFile {
     }
 
     fn read_at(&self, buffer: &mut [u8], at: u64) -> io::Result<usize> {
+        count_read();
         self.device.watch(|| self.file.read_at(buffer, at))
     }
 
@@ -279,6 +281,11 @@ impl File for WatchedFile {
     }
 
     fn view(&self, at: u64, len: usize, visit: &mut dyn FnMut(&[u8])) -> Viewed {
-        self.file.view(at, len, visit)
+        let viewed = self.file.view(at, len, visit);
+        // Otherwise a positioned read follows.
+        if viewed == Viewed::Valid {
+            count_read();
+        }
+        viewed
     }
 }

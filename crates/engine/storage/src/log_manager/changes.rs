@@ -30,6 +30,7 @@ use model::{Millis, Offset};
 use super::log_dir::CheckpointedLog as _;
 use super::managed_log::{ManagedLog, gone};
 use crate::error::StorageError;
+use crate::fs::read_limit::Exemption;
 use crate::log::{Log, TieredStart};
 
 impl ManagedLog {
@@ -59,7 +60,8 @@ impl ManagedLog {
         let truncate = || {
             self.limit_high_watermark(end);
             self.log_start_written(self.durable_start(end));
-            self.lock().map_err(gone)?.truncate_to(offset)
+            let mut log = self.lock().map_err(gone)?;
+            Exemption::Truncating.run(|| log.truncate_to(offset))
         };
         let truncated = if is_shortened && Offset(0) < start && end <= start {
             // Only deleted records remain. The new ones start at `end`, which may lie below the checkpointed start.

@@ -12,6 +12,7 @@ use super::managed_log::ManagedLog;
 use super::{DELETE_SUFFIX, Entry, LogManager, LogManagerError, LogPlacement, STRAY_SUFFIX, State, dir_name};
 use crate::checkpoint::TextFileError;
 use crate::fault::Fault;
+use crate::fs::read_limit::Exemption;
 use crate::fs::{Open, remove_if_exists, serving};
 use crate::location::{LOG_SUFFIX, parse_file_name};
 use crate::log::RecoveryReport;
@@ -54,7 +55,7 @@ impl LogManager {
     ) -> Result<Arc<ManagedLog>, LogManagerError> {
         self.check_readable(partition, topic_id, now)?;
         self.release_descriptors();
-        let log = self.find_or_open(partition, topic_id, &config.into(), now);
+        let log = Exemption::Opening.run(|| self.find_or_open(partition, topic_id, &config.into(), now));
         self.note_opening(partition, topic_id, log, now)
     }
 

@@ -16,6 +16,7 @@ use super::active_logs::ActiveLogs;
 use super::log_dir::{CheckpointedLog, LogDir, LogOffsets, Suspicion};
 use crate::error::StorageError;
 use crate::flush_target::{FlushHandle, FlushTarget, Pending, TailId, TailOutdated, TailSize, WriteBack};
+use crate::fs::read_limit::ReadLimited;
 use crate::fs::{File, serving};
 use crate::location::parse_file_name;
 use crate::log::retention::SEGMENTS_PER_STEP;
@@ -82,7 +83,7 @@ impl Fingerprint {
 /// A locked log. If it was at rest and has changed, unlocking makes it active again.
 #[derive(Debug)]
 pub struct LogGuard<'a> {
-    log: MappedMutexGuard<'a, Log>,
+    log: ReadLimited<MappedMutexGuard<'a, Log>>,
     owner: &'a ManagedLog,
 }
 
@@ -211,7 +212,7 @@ impl ManagedLog {
     pub fn lock(&self) -> Result<LogGuard<'_>, LogGone> {
         let mut log = MutexGuard::try_map(serving::lock(&self.log), Option::as_mut).map_err(|_| LogGone)?;
         log.refresh_config();
-        Ok(LogGuard { log, owner: self })
+        Ok(LogGuard { log: ReadLimited::new(log), owner: self })
     }
 
     /// Waits until the log is unlocked. Returns false as soon as its disk is found to hang, since the holder may never return.

@@ -182,11 +182,12 @@ fn view(log: &ManagedLog) -> Result<View, StorageError> {
         Ok((bytes, log.lock().unwrap().aborted_transactions(offset, end)?))
     };
     let reads = offsets().map(read).collect::<Result<_, StorageError>>()?;
-    let mut log = log.lock().unwrap();
-    let end = log.log_end_offset();
-    let by_timestamp =
-        offsets().map(|offset| Ok(log.offset_for_timestamp(NOW.0 + offset.0, end)?.map(|it| it.offset)));
+    let end = log.lock().unwrap().log_end_offset();
+    let by_timestamp = offsets().map(|offset| {
+        Ok(log.lock().unwrap().offset_for_timestamp(NOW.0 + offset.0, end)?.map(|it| it.offset))
+    });
     let by_timestamp = by_timestamp.collect::<Result<_, StorageError>>()?;
+    let mut log = log.lock().unwrap();
     // The offset that compaction has removed is the first of an epoch, and only the checkpoint knows that.
     let epochs =
         offsets().filter(|offset| offset.0 != 17).map(|offset| log.epoch_for_offset(offset)).collect();
