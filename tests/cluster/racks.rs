@@ -47,7 +47,8 @@ fn a_consumer_reads_from_a_replica_of_its_rack() {
     });
     assert!(has_records(&fetch(&cluster, 2, "rack-2", 99)) && has_records(&fetch(&cluster, 2, "", 0)));
     assert_eq!(fetch(&cluster, 2, "rack-2", 101).error_code, 1, "OFFSET_OUT_OF_RANGE");
-    assert_eq!(fetch(&cluster, 3, "rack-3", 0).error_code, 6, "NOT_LEADER_OR_FOLLOWER");
+    assert_eq!(fetch(&cluster, 3, "", 0).error_code, 6, "NOT_LEADER_OR_FOLLOWER");
+    assert_eq!(fetch(&cluster, 3, "rack-3", 0).preferred_read_replica, 1, "its replica may have moved away");
 
     let read =
         ["-C", "-q", "-c", "100", "-t", TOPIC, "-o", "beginning", "-X", "client.rack=rack-2", "-d", "fetch"];
@@ -55,8 +56,11 @@ fn a_consumer_reads_from_a_replica_of_its_rack() {
     assert_eq!(finished.stdout, values);
     assert!(finished.stderr.contains("preferred replica"), "{}", finished.stderr);
 
-    // An unfit follower sends the consumer back, and the leader keeps it.
+    // An unfit follower serves what it has, then sends the consumer back, and the leader keeps it.
     cluster.ottla(&["broker", "maintenance", "2"]).succeeds();
-    wait::until("the follower refuses", || fetch(&cluster, 2, "rack-2", 0).error_code == 6);
+    wait::until("the follower names the leader", || {
+        fetch(&cluster, 2, "rack-2", 100).preferred_read_replica == 1
+    });
+    assert!(has_records(&fetch(&cluster, 2, "rack-2", 0)));
     wait::until("the leader serves", || has_records(&fetch(&cluster, 1, "rack-2", 0)));
 }

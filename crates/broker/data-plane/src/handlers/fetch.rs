@@ -30,6 +30,7 @@ mod aborted_order;
 mod copy;
 mod memory_permit;
 mod read;
+mod read_replica;
 mod report;
 mod respond;
 mod scan;
@@ -51,7 +52,7 @@ use protocol::Decoder;
 use protocol::Str;
 use protocol::messages::fetch::{FetchPartition, FetchRequest, FetchResponse};
 use protocol::tags;
-use replication::{ConsumerView, FetchIsolation, Filler, Partition, Watch};
+use replication::{ConsumerView, FetchIsolation, Filler, Watch};
 use security::acl;
 use timebase::Monotonic;
 use tokio::time::Instant;
@@ -323,29 +324,6 @@ impl Fetch {
             quota_charge: None,
             polled,
         }
-    }
-
-    /// Sends a consumer with a rack to another replica: from the leader to a follower in that rack, or back from a follower that
-    /// may not get further records. Without the error, a consumer would wait there for five minutes.
-    fn redirect(&self, partition: &Partition, offset: Offset) -> Option<ReadOutcome> {
-        let (rack, node) = (self.rack.as_deref()?, &self.context.node);
-        let image = node.image();
-        let state = image.topic_by_id(partition.topic_id())?.partition(partition.id().partition)?;
-        let leader = state.leader?;
-        let may_serve = |id| {
-            id == leader || state.isr.contains(&id) && image.is_replica_fit(state, id) && !node.is_cut_off()
-        };
-        if !may_serve(node.node_id) {
-            return Some(ReadOutcome::failed(ErrorCode::NotLeaderOrFollower));
-        }
-        let is_near = |id: BrokerId| {
-            image.broker(id).is_some_and(|broker| {
-                let mut listeners = broker.endpoints.iter().map(|endpoint| &endpoint.listener_name);
-                broker.rack.as_deref() == Some(rack)
-                    && listeners.any(|name| **name == *self.context.listener_name)
-            })
-        };
-        partition.redirect_to_read_replica(offset, |id| is_near(id) && may_serve(id)).map(ReadOutcome::Read)
     }
 
     /// Returns the wait time for records that are being fetched from remote storage, or `None` if there are

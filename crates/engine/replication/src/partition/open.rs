@@ -82,6 +82,10 @@ impl Partition {
         let keeps_leader = image.leader == known.leader && image.leader_epoch.0 == known.leader_epoch.0 + 1;
         state.image = Arc::clone(image);
         if goes_on {
+            if !image.isr.contains(&self.host.node_id) {
+                // Its consumers must return to the leader.
+                state.waiters.watchers.wake_all();
+            }
             self.replicas_changed(state, now);
             return;
         }

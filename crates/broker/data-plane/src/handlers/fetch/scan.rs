@@ -214,6 +214,8 @@ impl Fetch {
             match partitions.note(slot, &outcome) {
                 Urgency::Waits => {}
                 Urgency::WaitsForOthers => is_one_missing = true,
+                // The leader does not know that this broker is cut off, and would send the consumer straight back.
+                Urgency::Immediate if outcome.has_preferred_replica && self.context.node.is_cut_off() => {}
                 Urgency::Immediate => self.round.is_urgent = true,
             }
         }
@@ -243,10 +245,8 @@ impl Fetch {
             requested.watching = Some(watching);
         }
         let room = self.round.room(self.limits.max_bytes);
-        let found = try_nonblocking(|| match self.redirect(partition, requested.params.fetch_offset) {
-            Some(redirect) => redirect,
-            None => locate_one(partition, requested.params, room, self.limits, now),
-        });
+        let locate = || locate_one(partition, requested.params, room, self.limits, now);
+        let found = try_nonblocking(|| self.locate_or_redirect(partition, requested, locate));
         self.round.is_cut_short = found.is_none();
         let found =
             if self.limits.replica.is_some() { found? } else { self.round.end_wait.filter(found?)? };
