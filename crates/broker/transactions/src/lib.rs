@@ -22,7 +22,6 @@ use node::context::ServiceContext;
 use node::service::{Service, Tasks, Tick};
 use node::shards::{self, Shards};
 use supervisor::spawn_restarting;
-use tokio::sync::Semaphore;
 
 use collector::TransactionCollector;
 use producer_ids::ProducerIds;
@@ -37,8 +36,6 @@ pub struct Transactions {
     groups: Arc<GroupCoordinator>,
     pub coordinator: Arc<TransactionCoordinator>,
     producer_ids: Arc<ProducerIds>,
-    /// Held while a new block of producer ids is requested.
-    refilling: Semaphore,
 }
 
 impl Transactions {
@@ -51,7 +48,6 @@ impl Transactions {
             groups: Arc::clone(&groups.coordinator),
             coordinator: Arc::new(TransactionCoordinator::new(node, host)),
             producer_ids,
-            refilling: Semaphore::new(1),
         })
     }
 }
@@ -70,6 +66,7 @@ impl Service for Transactions {
     }
 
     fn run(self: Arc<Self>, _: &Tasks) {
+        self.node.spawn_until_shutdown("producer-ids", Arc::clone(&self), Self::refill_producer_ids);
         spawn_restarting("transaction-timers", Arc::clone(&self.coordinator.shards), Shards::run_timers);
         spawn_restarting("transaction-markers", self, |this| Arc::clone(&this.coordinator).run_markers(this));
     }
@@ -78,10 +75,6 @@ impl Service for Transactions {
         Box::pin(async move {
             if tick.every(shards::RETRY_TICKS) {
                 self.coordinator.shards.retry_loads(&self.node.image());
-            }
-            if self.producer_ids.take_wanted() && self.refill_producer_ids().await.is_err() {
-                // The next caller that needs an id triggers another attempt.
-                tracing::warn!("failed to allocate producer ids");
             }
         })
     }

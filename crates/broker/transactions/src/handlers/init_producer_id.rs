@@ -46,14 +46,14 @@ pub(super) fn handle(context: Context, input: Decoder) -> protocol::wire::Result
 
 fn idempotent(context: Context) -> Reply {
     let granted = |producer_id| granted((ProducerId(producer_id), ProducerEpoch(0)));
-    if let Some(producer_id) = context.service.producer_ids.next_of_block() {
+    if let Some(producer_id) = context.service.producer_ids.next_or_wanted() {
         return context.reply(&granted(producer_id));
     }
     let service = Arc::clone(&context.service);
     context.reply_later(async move {
-        match service.next_producer_id().await {
+        match service.producer_ids.next().await {
             Ok(producer_id) => granted(producer_id),
-            Err(error) => refused(error.code),
+            Err(error) => refused(error),
         }
     })
 }

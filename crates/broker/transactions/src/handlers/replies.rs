@@ -47,10 +47,7 @@ pub(super) async fn ask(service: &Transactions, transactional_id: &str, request:
         if !is_out_of_ids(&outcome) {
             return outcome;
         }
-        if let Err(error) = service.refill_producer_ids().await {
-            tracing::warn!(%error, "failed to allocate producer ids");
-            return Err(ErrorCode::CoordinatorLoadInProgress);
-        }
+        service.producer_ids.refilled().await?;
     }
 }
 
