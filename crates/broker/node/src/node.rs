@@ -96,6 +96,19 @@ impl Settings {
 }
 
 impl Node {
+    /// Returns whether brokers connect to this listener. A caller counts as a broker only on such a listener, and with ClusterAction:
+    /// without an authorizer, every client has that permission.
+    ///
+    /// There are two such listeners while `inter.broker.listener.name` changes. Each broker registers its own first.
+    #[must_use]
+    pub fn is_inter_broker_listener(&self, name: &str) -> bool {
+        let image = self.image();
+        let mut in_use =
+            image.brokers().filter(|broker| !broker.fenced).filter_map(|broker| broker.endpoints.first());
+        in_use.any(|endpoint| endpoint.listener_name.eq_ignore_ascii_case(name))
+            || name.eq_ignore_ascii_case(&self.config.inter_broker_listener_name())
+    }
+
     /// Returns whether this node serves clients, which a controller-only node does not.
     #[must_use]
     pub fn is_broker(&self) -> bool {

@@ -105,7 +105,8 @@ fn interpret(leader: BrokerId, response: SchemaRegistryResponse) -> Result<Writt
         ErrorCode::NotLeaderOrFollower => Err(Failure::Transient(error())),
         ErrorCode::RequestTimedOut => Err(Failure::Uncertain(error())),
         refusal => Err(Failure::Permanent(Error::forwarding_failed(format!(
-            "broker {leader} refused the forwarded change with {refusal}: add the brokers' principals to super.users"
+            "broker {leader} refused the forwarded change with {refusal}: {}",
+            error().message()
         )))),
     }
 }

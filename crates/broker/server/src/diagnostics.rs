@@ -67,7 +67,7 @@ impl Diagnostics {
         let access = CallerAccess::new(&self.node, caller, API);
         require(&access, Operation::ClusterAction, (ResourceType::Cluster, CLUSTER_NAME))?;
         // Without an authorizer, only the listener tells a broker from a client.
-        if !caller.listener.eq_ignore_ascii_case(&self.node.config.inter_broker_listener_name()) {
+        if !self.node.is_inter_broker_listener(&caller.listener) {
             return Err(denial(ResourceType::Cluster));
         }
         let invalid =

@@ -50,12 +50,16 @@ impl Registry {
             return response(ErrorCode::None, (answer, NO_POSITION));
         };
         if !Access::new(&self.node, &peer).allows(Operation::ClusterAction, Resource::Cluster) {
-            let denied = Error::forbidden("forwarding a change needs ClusterAction on the cluster");
+            let denied = Error::forbidden(
+                "forwarding a change needs ClusterAction on the cluster; add the brokers' principals to super.users",
+            );
             return response(ErrorCode::ClusterAuthorizationFailed, (denied.into(), NO_POSITION));
         }
         // Without an authorizer, this is all that keeps a client from choosing the principal in the audit log.
-        if !peer.listener.eq_ignore_ascii_case(&self.node.config.inter_broker_listener_name()) {
-            let denied = Error::forbidden("changes are forwarded only on the inter-broker listener");
+        if !self.node.is_inter_broker_listener(&peer.listener) {
+            let denied = Error::forbidden(
+                "changes are forwarded only on an inter-broker listener; check inter.broker.listener.name",
+            );
             return response(ErrorCode::ClusterAuthorizationFailed, (denied.into(), NO_POSITION));
         }
         let (code, error) = match self.write_forwarded(&request, user, &peer).await {

@@ -208,7 +208,7 @@ impl Audited for WriteTxnMarkersRequest {
     /// use the inter-broker listener, have ClusterAction, and do not report client software as the tools do.
     fn is_change(&self, context: &RequestContext) -> bool {
         context.origin.software.get().is_some()
-            || !context.listener_name.eq_ignore_ascii_case(&context.node.config.inter_broker_listener_name())
+            || !context.node.is_inter_broker_listener(&context.listener_name)
             || !context.may_on_cluster(Operation::ClusterAction)
     }
 

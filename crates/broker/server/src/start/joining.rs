@@ -72,7 +72,7 @@ pub(super) async fn join(
 }
 
 fn registration(config: &Config, listeners: &[BoundSocket], log_manager: &LogManager) -> BrokerRegistration {
-    // A dedicated controller probes the first endpoint.
+    // A dedicated controller probes the first endpoint, and other brokers accept this one on that listener.
     let inter_broker = config.inter_broker_listener_name();
     let mut endpoints: Vec<_> = listeners.iter().map(|bound| bound.endpoint.clone()).collect();
     endpoints.sort_by_key(|endpoint| !endpoint.listener_name.eq_ignore_ascii_case(&inter_broker));
