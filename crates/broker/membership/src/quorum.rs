@@ -76,9 +76,12 @@ pub fn quorum_options(config: &Config, listeners: &[Endpoint], peers: Peers) -> 
         host: Arc::clone(&endpoint.host),
         port: endpoint.port,
     };
+    let mut listeners: Vec<_> = listeners.iter().map(listener).collect();
+    listeners.sort_by_key(|listener| listener.name != peers.controller_listener);
     QuorumOptions {
+        listener_name: Arc::clone(&peers.controller_listener),
         origin: origin(config),
-        listeners: listeners.iter().map(listener).collect(),
+        listeners,
         // A name that resolves only to this node now may lead to the others later.
         bootstrap_servers: if is_joiner(config) {
             bootstrap_servers(config)

@@ -14,6 +14,8 @@ use security::Principal;
 #[derive(Clone, Debug, Default)]
 pub struct Peers {
     pub brokers: PeerSecurity,
+    /// The listener that `controllers` is for. Addresses of controllers must be looked up under this name.
+    pub controller_listener: Arc<str>,
     pub controllers: PeerSecurity,
     /// Traffic counters for replication of the metadata log.
     pub quorum_traffic: Arc<PeerTraffic>,
@@ -23,15 +25,15 @@ impl Peers {
     /// Builds the settings, which reads certificate files.
     #[must_use]
     pub fn new(config: &Config) -> Self {
-        let controllers = config.get_list(keys::CONTROLLER_LISTENER_NAMES);
-        let controllers = controllers.first().map_or("", String::as_str);
+        let controller_listener = config.controller_listener_name();
         Self {
             brokers: security(
                 config,
                 &config.inter_broker_listener_name(),
                 keys::SASL_MECHANISM_INTER_BROKER_PROTOCOL,
             ),
-            controllers: security(config, controllers, keys::SASL_MECHANISM_CONTROLLER_PROTOCOL),
+            controllers: security(config, &controller_listener, keys::SASL_MECHANISM_CONTROLLER_PROTOCOL),
+            controller_listener: controller_listener.into(),
             quorum_traffic: Arc::default(),
         }
     }

@@ -42,7 +42,7 @@ pub(super) fn quorum_bootstrap(
     }
     let is_controller = config.has_role(CONTROLLER);
     let quorum_bootstrap = if let Some(text) = &format_options.initial_controllers {
-        QuorumBootstrap::With(initial_controllers(text, &listener_name(config))?)
+        QuorumBootstrap::With(initial_controllers(text, &config.controller_listener_name())?)
     } else if format_options.standalone {
         if !is_controller {
             return Err("You can only use --standalone on a controller.".to_owned());
@@ -86,10 +86,6 @@ fn check_level(format_options: &FormatOptions, is_dynamic: bool) -> Result<(), S
         )),
         _ => Ok(()),
     }
-}
-
-fn listener_name(config: &Config) -> String {
-    config.get_list(keys::CONTROLLER_LISTENER_NAMES).first().cloned().unwrap_or_default()
 }
 
 fn standalone_voter(config: &Config, directory_id: Uuid) -> Result<Voter, String> {

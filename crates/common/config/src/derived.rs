@@ -109,11 +109,20 @@ impl Config {
         HttpEndpoint::REGISTRY.address(self)
     }
 
-    /// Returns the controller's listeners.
+    /// Returns the name of the listener on which this node reaches controllers. It decides both their ports and the security protocol.
+    #[must_use]
+    pub fn controller_listener_name(&self) -> String {
+        self.get_list(keys::CONTROLLER_LISTENER_NAMES).into_iter().next().unwrap_or_default()
+    }
+
+    /// Returns the controller's listeners, in the order of `controller.listener.names`.
     #[must_use]
     pub fn controller_listeners(&self) -> Vec<Listener> {
         let controllers = self.get_list(keys::CONTROLLER_LISTENER_NAMES);
-        self.listeners().into_iter().filter(|l| controllers.contains(&l.name)).collect()
+        let mut listeners: Vec<_> =
+            self.listeners().into_iter().filter(|l| controllers.contains(&l.name)).collect();
+        listeners.sort_by_key(|listener| controllers.iter().position(|name| *name == listener.name));
+        listeners
     }
 
     /// Returns whether `name` is a controller listener.

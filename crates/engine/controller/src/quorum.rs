@@ -18,12 +18,14 @@ pub type BoxFuture<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
 #[derive(Clone)]
 pub struct QuorumOptions {
     pub origin: QuorumOrigin,
-    /// The listeners at which other controllers reach this one. Controllers use the first among themselves.
+    /// The listeners at which other controllers reach this one.
     pub listeners: Vec<VoterListener>,
     /// `controller.quorum.bootstrap.servers`: hosts and ports of controllers, without their ids.
     pub bootstrap_servers: Vec<(String, u16)>,
     /// `controller.quorum.auto.join.enable`. The leader assumes that its observers have the same value.
     pub auto_joins: bool,
+    /// The listener of other controllers that `transport` has the security settings for.
+    pub listener_name: Arc<str>,
     pub transport: Arc<dyn QuorumTransport>,
     /// Approximate time without contact from the leader after which a voter starts an election.
     pub fetch_timeout: Duration,
@@ -50,11 +52,6 @@ impl fmt::Debug for QuorumOptions {
 }
 
 impl QuorumOptions {
-    /// The name of the listener by which controllers reach each other.
-    pub(crate) fn listener_name(&self) -> &str {
-        self.listeners.first().map_or("CONTROLLER", |listener| &listener.name)
-    }
-
     /// Returns this node's voter entry if it forms the quorum alone. A node that has no listeners, or is
     /// named in `controller.quorum.voters`, forms a quorum that cannot change until `kraft.version` is
     /// raised.

@@ -55,7 +55,7 @@ pub(super) async fn handle(context: RequestContext, request: FetchRequest) -> Fe
         partitions: vec![partition],
         ..FetchableTopicResponse::default()
     };
-    let node_endpoints = leader_endpoint(controller).into_iter().collect();
+    let node_endpoints = leader_endpoint(controller, &context.listener_name).into_iter().collect();
     FetchResponse { responses: vec![topic], node_endpoints, ..FetchResponse::default() }
 }
 
@@ -108,9 +108,9 @@ fn leader(known: Option<(BrokerId, LeaderEpoch)>) -> LeaderIdAndEpoch {
 }
 
 /// Returns the leader's address, which the observer may not have read from the log yet.
-fn leader_endpoint(controller: &Controller) -> Option<NodeEndpoint> {
+fn leader_endpoint(controller: &Controller, listener_name: &str) -> Option<NodeEndpoint> {
     let (leader, _) = controller.leader()?;
-    let (host, port) = controller.address_of(leader)?;
+    let (host, port) = controller.address_on(leader, listener_name)?;
     Some(NodeEndpoint { node_id: leader.0, host: host.into(), port: port.into(), ..NodeEndpoint::default() })
 }
 

@@ -107,7 +107,7 @@ async fn update_voter(context: RequestContext, request: UpdateRaftVoterRequest) 
         Err(refused) => Err(refused),
     };
     let leader = controller.leader().map(|(leader, epoch)| {
-        let (host, port) = controller.address_of(leader).unwrap_or_default();
+        let (host, port) = controller.address_on(leader, &context.listener_name).unwrap_or_default();
         CurrentLeader {
             leader_id: leader.0,
             leader_epoch: epoch.0,

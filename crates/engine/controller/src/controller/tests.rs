@@ -71,6 +71,7 @@ fn options(fs: Arc<dyn Fs>, dir: &Path) -> ControllerOptions {
         is_copy: false,
         has_partitions: false,
         quorum: crate::QuorumOptions {
+            listener_name: "CONTROLLER".into(),
             origin: crate::QuorumOrigin::Alone,
             listeners: Vec::new(),
             bootstrap_servers: Vec::new(),

@@ -34,8 +34,20 @@ impl Controller {
     pub fn address_of(&self, id: BrokerId) -> Option<(String, u16)> {
         match &self.node {
             Node::Voter(node) => node.address_of(id),
-            Node::Observer(observer) => observer.address_of(id, self.options.quorum.listener_name()),
+            Node::Observer(observer) => observer.address_of(id, &self.options.quorum.listener_name),
         }
+    }
+
+    /// Like [`Self::address_of`], for a caller on the named listener, which need not be the one that this node uses.
+    #[must_use]
+    pub fn address_on(&self, id: BrokerId, listener_name: &str) -> Option<(String, u16)> {
+        if listener_name == &*self.options.quorum.listener_name {
+            return self.address_of(id);
+        }
+        let voters = self.voters();
+        let listed =
+            voters.iter().find(|voter| voter.id == id).and_then(|voter| voter.address(listener_name));
+        listed.map(|(host, port)| (host.to_owned(), port)).or_else(|| self.address_of(id))
     }
 
     /// Describes this controller as a voter, even if it is not one. Returns `None` for a broker.

@@ -176,7 +176,7 @@ impl RaftNode {
         if leader.id.0 >= 0 && leader.id != id && leader != self.key() {
             let listeners = listeners_from_wire(&answer.leader_listeners);
             let leader = voter(leader, Some(&VoterInfo::at(listeners)));
-            if let Some((host, port)) = leader.address(self.network.options.listener_name()) {
+            if let Some((host, port)) = leader.address(&self.network.options.listener_name) {
                 self.network.peer_at((host.to_owned(), port)).hello().await?;
             }
         }

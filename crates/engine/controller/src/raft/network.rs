@@ -79,7 +79,7 @@ impl Network {
     }
 
     pub(super) fn address(&self, of: ReplicaKey) -> Option<(String, u16)> {
-        self.addresses.of(of, self.options.listener_name(), self.options.static_voters())
+        self.addresses.of(of, &self.options.listener_name, self.options.static_voters())
     }
 }
 

@@ -118,6 +118,7 @@ fn options(world: &World, me: &Voter, origin: QuorumOrigin, disk: &SimFs) -> Nod
         cluster_id: CLUSTER.into(),
         feature_levels: metadata::FeatureLevels::Final,
         quorum: QuorumOptions {
+            listener_name: "CONTROLLER".into(),
             origin,
             listeners: me.listeners.clone(),
             bootstrap_servers: vec![("host".to_owned(), 1), ("host".to_owned(), 2), ("host".to_owned(), 3)],

@@ -216,8 +216,17 @@ impl RaftNode {
         let leader = leader.filter(|_| !self.is_isolated());
         let leader_listeners = |leader: ReplicaKey| {
             let (host, port) = self.network.address(leader)?;
-            let name = self.network.options.listener_name().into();
-            Some(vec![Listener { name, host: host.into(), port, ..Listener::default() }])
+            let name = (&*self.network.options.listener_name).into();
+            let own = Listener { name, host: host.into(), port, ..Listener::default() };
+            // The caller may use another listener than this node.
+            let mut others = self
+                .voter_set()
+                .into_iter()
+                .find(|voter| voter.id == leader.id)
+                .map(|it| it.listeners)
+                .unwrap_or_default();
+            others.retain(|listener| *listener.name != *own.name);
+            Some([vec![own], listeners_to_wire(&others)].concat())
         };
         let mut answer = HelloAnswer {
             id: self.key().id.0,

@@ -60,7 +60,7 @@ impl RaftNode {
     pub(crate) async fn add_voter(&self, new: Voter, timeout: Duration) -> Result<(), ApiError> {
         let deadline = Instant::now() + timeout;
         let _turn = self.turn(deadline).await?;
-        let listener_name = self.network.options.listener_name();
+        let listener_name = &self.network.options.listener_name;
         check_add(&self.voter_set(), &new, listener_name)?;
         self.find(&new, listener_name).await?;
         let key = key_of(&new);
@@ -193,7 +193,7 @@ impl RaftNode {
     ) -> Result<(), ApiError> {
         let deadline = Instant::now() + timeout;
         let _turn = self.turn(deadline).await?;
-        check_update(&self.voter_set(), &changed, self.network.options.listener_name(), supported)?;
+        check_update(&self.voter_set(), &changed, &self.network.options.listener_name, supported)?;
         // Use the new address right away, because committing the entry may require this very voter.
         self.network.addresses.record_self_reported(&changed);
         let nodes = || [(key_of(&changed), info_of(&changed))].into();
@@ -223,7 +223,7 @@ impl RaftNode {
         }
         // The voter reports its full listeners when it reads this entry.
         let listener = |(host, port): (String, u16)| VoterListener {
-            name: options.listener_name().into(),
+            name: std::sync::Arc::clone(&options.listener_name),
             host: host.into(),
             port,
         };
