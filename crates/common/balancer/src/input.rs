@@ -68,9 +68,9 @@ pub struct Options {
     pub was_balancing: bool,
     /// No move fills a broker beyond this share of its capacity.
     pub disk_percent_max: u8,
-    /// Whether a replica leaves a decommissioning broker even if that costs the partition a rack, because no
-    /// other broker can take it now. Otherwise the replica is stuck.
-    pub may_reduce_racks: bool,
+    /// Whether the leaving brokers are drained. They then keep their leaderships until the replicas move, and a replica that no other
+    /// broker can take leaves even if that costs the partition a rack. In a decommission, that replica is stuck.
+    pub is_drain: bool,
 }
 
 impl Options {
@@ -86,6 +86,6 @@ impl Options {
         tolerance_percent: 10,
         was_balancing: false,
         disk_percent_max: 85,
-        may_reduce_racks: false,
+        is_drain: false,
     };
 }

@@ -25,6 +25,30 @@ pub(crate) fn balance(cluster: &mut Cluster, tolerance_percent: u8) -> bool {
     }
 }
 
+/// Keeps a leadership from moving twice when its broker is replaced. A follower has taken it over already, and stays the preferred
+/// leader, unless the new replica's broker leads clearly fewer partitions.
+pub(crate) fn keep_acting_leaders(cluster: &mut Cluster) {
+    let (mut counts, mut taken_over) = (vec![0_usize; cluster.brokers.len()], Vec::new());
+    for (partition, placement) in cluster.partitions.iter().enumerate() {
+        let (Some(&new), Some(&old)) = (placement.replicas.first(), placement.original.first()) else {
+            continue;
+        };
+        let may_lead = |it: &&usize| cluster.brokers[**it].is_active() && placement.in_sync.contains(it);
+        let is_replaced = !placement.is_moving && new != old && !cluster.brokers[old].is_active();
+        let acting = placement.replicas.iter().find(may_lead).copied().filter(|_| is_replaced);
+        counts[acting.unwrap_or(new)] += 1;
+        taken_over.extend(acting.map(|acting| (partition, acting, new)));
+    }
+    for (partition, acting, new) in taken_over {
+        if counts[acting] > counts[new] + 2 {
+            counts[acting] -= 1;
+            counts[new] += 1;
+        } else {
+            cluster.reorder(partition, acting, 0);
+        }
+    }
+}
+
 struct Leaders {
     /// Number of partitions that prefer each broker.
     counts: Vec<usize>,

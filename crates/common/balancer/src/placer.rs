@@ -38,6 +38,8 @@ struct Candidate {
 }
 
 const CLOSED: u8 = u8::MAX;
+/// A broker that lacks at most this many leaderships gets the next ones in a row.
+const LEADER_GAP_MAX: usize = 3;
 /// Limits the attempts to even out a new topic, which unequal racks can make impossible.
 const EXTRA_PASSES_MAX: usize = 8;
 
@@ -78,8 +80,9 @@ impl Placer {
         let mut partitions = vec![Vec::new(); count];
         // All leaders come first, so that the followers can make up for them.
         for replicas in &mut partitions {
+            let turn = self.turn_to_lead();
             replicas.extend(self.best(|it| {
-                let leaders = (it.this_topic.leaders, it.all_topics.leaders);
+                let leaders = (it.this_topic.leaders, Some(it.id) != turn, it.all_topics.leaders);
                 (it.unfitness != CLOSED).then_some((it.unfitness, leaders, it.all_topics.replicas))
             }));
             self.count(replicas, 1);
@@ -95,6 +98,17 @@ impl Placer {
             self.place_followers(&mut partitions[last_rounds..], factor);
         }
         partitions
+    }
+
+    /// While a broker has far fewer leaderships than another, the brokers take turns, and it gets one further turn in each round
+    /// (`None`). New topics are often the busiest, so a new broker must not lead them all.
+    fn turn_to_lead(&self) -> Option<BrokerId> {
+        let fit = || self.brokers.iter().filter(|it| it.unfitness == 0);
+        let counts = || fit().map(|it| it.all_topics.leaders);
+        if counts().max()? - counts().min()? <= LEADER_GAP_MAX {
+            return None;
+        }
+        fit().nth(counts().sum::<usize>() % (fit().count() + 1)).map(|it| it.id)
     }
 
     /// Chooses the followers of each partition, in place of any that it has.

@@ -11,6 +11,9 @@ use crate::{leaders, replicas, required, successors};
 pub fn plan(brokers: &[Broker], partitions: &[Partition], options: &Options) -> Plan {
     let mut cluster = Cluster::new(brokers, partitions, options);
     let stuck = required::plan(&mut cluster, options);
+    if !options.is_drain {
+        leaders::keep_acting_leaders(&mut cluster);
+    }
     let moves_replicas = options.balance_replicas && replicas::balance(&mut cluster, options);
     let leader_tolerance =
         if moves_replicas || options.was_balancing { 0 } else { options.tolerance_percent };

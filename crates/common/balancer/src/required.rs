@@ -55,7 +55,7 @@ fn evacuation_target(
         return target(cluster, partition, from, ANY_RACK);
     }
     match target(cluster, partition, from, OWN_RACK) {
-        Err(_) if options.may_reduce_racks => target(cluster, partition, from, ANY_RACK),
+        Err(_) if options.is_drain => target(cluster, partition, from, ANY_RACK),
         result => result,
     }
 }

@@ -109,7 +109,7 @@ fn a_stuck_replica_names_its_obstacle() {
 
 #[test]
 fn a_rack_is_given_up_only_on_request_and_as_a_last_resort() {
-    let options = Options { may_reduce_racks: true, ..Options::EVACUATE };
+    let options = Options { is_drain: true, ..Options::EVACUATE };
     let mut cluster = Fixture::new("abba").with(1, &[0, 1], None).with(5, &[3], None);
     cluster.set_state(0, BrokerState::Decommissioning);
     assert_eq!(targets(&cluster.plan(&options)), [[3, 1]]);

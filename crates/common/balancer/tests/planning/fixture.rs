@@ -158,7 +158,7 @@ impl Fixture {
             "keeps the factor",
         );
         let drained = old.iter().filter(|id| state(id) == BrokerState::Decommissioning && !new.contains(id));
-        let racks_spared = if options.may_reduce_racks { drained.count() } else { 0 };
+        let racks_spared = if options.is_drain { drained.count() } else { 0 };
         require(self.racks(new) + racks_spared >= self.racks(old), "keeps the racks");
         require(planned.reason != Reason::Rack || self.racks(new) > self.racks(old), "repairs a rack");
         require(added.iter().all(|id| state(id) == BrokerState::Active), "adds only active brokers");

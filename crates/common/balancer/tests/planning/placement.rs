@@ -146,12 +146,28 @@ fn racks_that_are_down_get_at_most_half_of_a_partition() {
 }
 
 #[test]
-fn an_empty_broker_gets_small_topics_but_only_its_share_of_a_large_one() {
+fn an_empty_broker_gets_a_double_share_of_small_topics_and_one_share_of_a_large_one() {
     let mut placer = Fixture::new("---").with(50, &[0, 1], None).with(50, &[1, 0], None).placer();
-    for (count, expected) in [(1, 1), (1, 1), (30, 10)] {
-        let placed = placer.topic(&ReplicaCounts::default()).create(count, 1);
-        assert_eq!(placed.iter().filter(|it| **it == [BrokerId(2)]).count(), expected);
+    for (topics, partitions, expected) in [(60, 1, [15, 15, 30]), (1, 30, [10, 10, 10])] {
+        let placed: Vec<_> =
+            (0..topics).flat_map(|_| placer.topic(&ReplicaCounts::default()).create(partitions, 1)).collect();
+        assert_eq!([0, 1, 2].map(|id| placed.iter().filter(|it| **it == [BrokerId(id)]).count()), expected);
     }
+}
+
+#[test]
+fn a_decommission_leaves_leaderships_with_the_brokers_that_took_them_over() {
+    let mut cluster = Fixture::new("----");
+    for replicas in cluster.placer().create(48, 3) {
+        cluster = cluster.with(1, &replicas.iter().map(|id| id.0).collect::<Vec<_>>(), None);
+    }
+    cluster.set_state(3, BrokerState::Decommissioning);
+    let acting = |cluster: &Fixture| -> Vec<_> {
+        cluster.partitions.iter().map(|it| it.replicas.iter().copied().find(|id| id.0 != 3)).collect()
+    };
+    let before = acting(&cluster);
+    cluster.run(&Options::EVACUATE);
+    assert_eq!(acting(&cluster), before);
 }
 
 #[test]

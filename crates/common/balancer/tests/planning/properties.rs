@@ -88,7 +88,7 @@ fn plans_are_safe_and_independent_of_the_order_of_the_brokers() {
         disturb(&mut cluster);
         let mut reversed = cluster.brokers.clone();
         reversed.reverse();
-        let drain = Options { may_reduce_racks: true, ..Options::EVACUATE };
+        let drain = Options { is_drain: true, ..Options::EVACUATE };
         for options in [Options::BALANCE, Options::EVACUATE, EXACT, drain] {
             assert_eq!(cluster.plan(&options), balancer::plan(&reversed, &cluster.partitions, &options));
         }

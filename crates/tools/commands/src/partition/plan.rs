@@ -156,7 +156,7 @@ impl Placement {
                 partition.in_sync.clone_from(&partition.replicas);
             }
         }
-        let options = Options { may_reduce_racks: true, ..Options::EVACUATE };
+        let options = Options { is_drain: true, ..Options::EVACUATE };
         let plan = balancer::plan(&self.brokers_without(&[id]), &partitions, &options);
         (self.assignments(plan.moves), plan.stuck.iter().map(|stuck| self.failure(stuck)).collect())
     }
