@@ -4,6 +4,7 @@ mod controllers;
 mod coordinators;
 mod cut_off;
 mod erased_request;
+mod failover;
 mod node;
 mod topics;
 mod waiting;
@@ -298,13 +299,13 @@ impl Cluster {
         erased_request: &'a mut dyn ErasedRequest,
     ) -> Pin<Box<dyn Future<Output = Result<(), ClientError>> + Send + 'a>> {
         if !self.is_of_controllers {
-            return Box::pin(self.ask_who_is_right(target, call_options, erased_request));
+            return Box::pin(self.ask_with_retries(target, call_options, erased_request));
         }
         Box::pin(async move {
             if self.state.lock().brokers.is_empty() {
                 self.discover_controllers().await?;
             }
-            self.ask_who_is_right(target, call_options, erased_request)
+            self.ask_with_retries(target, call_options, erased_request)
                 .await
                 .map_err(controllers::explain_missing_api)
         })
@@ -338,7 +339,7 @@ impl Cluster {
             };
             let answered = match self.find_node(id).await? {
                 Some(node) => {
-                    let answered = node.send(call_options, erased_request).await;
+                    let answered = self.send_while_listed((id, &node), call_options, erased_request).await;
                     if let Err(error @ ClientError::Unreachable { .. }) = &answered
                         && wait.retries(error).await
                     {
@@ -374,18 +375,13 @@ impl Cluster {
             && erased_request.api().key != ApiKey::Metadata.code()
             && self.state.lock().brokers.is_empty();
         'retry: loop {
-            let candidates: Vec<Arc<Node>> = {
+            let mut candidates: Vec<Arc<Node>> = {
                 let state = self.state.lock();
                 state.bootstrap.iter().chain(state.brokers.values()).cloned().collect()
             };
             let mut errors = Vec::new();
-            for node in candidates {
-                // If ApiVersions fails, the request itself was never sent, so it is safe to try another broker.
+            while let Some(node) = failover::take_responsive(&mut candidates, &mut errors).await {
                 let answered = match node.versions().await {
-                    Err(error) if error.is_of_network() => {
-                        errors.push(error);
-                        continue;
-                    }
                     Ok(versions) if may_switch && is_cut_off(&versions.unknown_tags) => {
                         may_switch = false;
                         self.prefer(&node);

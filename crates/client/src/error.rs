@@ -103,6 +103,11 @@ impl ClientError {
         matches!(self, Self::Unreachable { .. } | Self::Disconnected { .. } | Self::TimedOut { .. })
     }
 
+    /// Returns whether the broker has left the cluster's metadata, so that another has its work.
+    pub(crate) fn is_broker_departed(&self) -> bool {
+        matches!(self, Self::Unreachable { reason, .. } if reason.starts_with(DEPARTED))
+    }
+
     /// Returns whether no broker answered, so that the same settings may work later. A failure of TLS or authentication is
     /// not an absence.
     #[must_use]

@@ -73,7 +73,8 @@ pub async fn list(cluster: &Cluster, types: &[&str]) -> Result<Vec<ListedGroup>,
         let code = listed.as_ref().err().and_then(ClientError::code);
         let is_loading =
             matches!(code, Some(ErrorCode::CoordinatorLoadInProgress | ErrorCode::CoordinatorNotAvailable));
-        if !is_loading || Instant::now() + LOAD_BACKOFF > deadline {
+        let has_moved = listed.as_ref().is_err_and(ClientError::is_broker_departed);
+        if !(is_loading || has_moved) || Instant::now() + LOAD_BACKOFF > deadline {
             return listed;
         }
         tokio::time::sleep(LOAD_BACKOFF).await;

@@ -241,10 +241,12 @@ async fn unresponsive_broker_fails_over_to_the_next() {
             ("127.0.0.1".to_owned(), silent.local_addr().unwrap().port()),
             ("127.0.0.1".to_owned(), port),
         ],
-        request_timeout: Duration::from_millis(200),
+        request_timeout: Duration::from_secs(3_600),
         ..ClientOptions::new("127.0.0.1", port)
     };
-    assert_eq!(Cluster::new(options).metadata(Topics::None).await.unwrap().brokers.len(), 1);
+    let cluster = Cluster::new(options);
+    let metadata = tokio::time::timeout(Duration::from_secs(120), cluster.metadata(Topics::None)).await;
+    assert_eq!(metadata.unwrap().unwrap().brokers.len(), 1);
 }
 
 #[tokio::test]

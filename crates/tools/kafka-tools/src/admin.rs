@@ -39,7 +39,7 @@ use crate::throwable::{Throwable, check};
 /// The timeout sent in requests, which bounds how long brokers may take to complete an operation.
 const REQUEST_TIMEOUT_MS: i32 = 30_000;
 /// Default time limit for retrying transient errors, such as a leader election or a loading coordinator.
-const TRY_MAX: Duration = Duration::from_secs(30);
+pub(crate) const TRY_MAX: Duration = Duration::from_secs(30);
 const TRY_PAUSE: Duration = Duration::from_millis(100);
 
 pub(crate) struct Admin {
@@ -116,7 +116,8 @@ impl Admin {
         Ok(response.api_keys)
     }
 
-    /// Repeats `operation` while it fails with a transient error and the time limit allows.
+    /// Repeats `operation` while it fails with a transient error and the time limit allows. It must choose its brokers anew each
+    /// time, and be safe to repeat. A single read is repeated by the client.
     async fn retrying<T>(
         &self,
         operation: impl AsyncFn() -> Result<T, ClientError>,
@@ -124,7 +125,10 @@ impl Admin {
         let deadline = self.deadline();
         loop {
             let outcome = operation().await;
-            let code = outcome.as_ref().err().and_then(ClientError::code).map_or(0, ErrorCode::code);
+            let code = match &outcome {
+                Err(error) if error.is_broker_absent() => ErrorCode::NetworkException.code(),
+                _ => outcome.as_ref().err().and_then(ClientError::code).map_or(0, ErrorCode::code),
+            };
             if !back_off_if_retriable(code, deadline).await {
                 return outcome;
             }

@@ -11,7 +11,7 @@ use std::time::Duration;
 use client::{ClientError, ClientOptions, Cluster, Properties};
 use tokio::runtime::Builder;
 
-use crate::admin::Admin;
+use crate::admin::{Admin, TRY_MAX};
 use crate::console::Console;
 use crate::end::{Outcome, usage};
 use crate::jvm_options;
@@ -110,7 +110,7 @@ fn warn_once(error: &ClientError) {
 pub(crate) fn admin(properties: Properties, bootstrap: &str, client_id: &str) -> Result<Admin, Throwable> {
     let limit = api_timeout(&properties)?;
     let cluster = cluster(properties, bootstrap, "KafkaAdminClient", client_id)?;
-    Ok(Admin::new(cluster.waiting_for_brokers(limit, warn_once)))
+    Ok(Admin::new(cluster.waiting_for_brokers(limit, warn_once)).with_retry_timeout(limit.min(TRY_MAX)))
 }
 
 /// Runs `work` to completion on the current thread, which is enough because a tool does nothing else

@@ -3,17 +3,18 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use client::admin::groups::{self, RawDescription, decode_assignment};
-use client::{ClientError, CoordinatorKind, Target};
+use client::admin::on_all_brokers;
+use client::{ClientError, CoordinatorKind, Target, Topics};
 use model::{BrokerId, ErrorCode};
 use protocol::messages::consumer_group_describe::{
     Assignment, DescribedGroup as ConsumerGroup, Member as ConsumerMember,
 };
 use protocol::messages::describe_groups::{DescribedGroup as ClassicGroup, DescribedGroupMember};
 use protocol::messages::find_coordinator::FindCoordinatorRequest;
-use protocol::messages::list_groups::ListGroupsRequest;
+use protocol::messages::list_groups::{ListGroupsRequest, ListGroupsResponse};
 
-use super::{Admin, Node, Partition, back_off_if_retriable};
-use crate::throwable::{Throwable, check};
+use super::{Admin, Node, Partition};
+use crate::throwable::Throwable;
 
 #[derive(Clone, Debug)]
 pub(crate) struct GroupListing {
@@ -52,18 +53,14 @@ pub(crate) struct Member {
 const CLASSIC: &str = "Classic";
 /// Group types as the tools print them. Brokers send them in lower case.
 const TYPES: [&str; 4] = [CLASSIC, "Consumer", "Share", "Streams"];
+const OFFSETS_TOPIC: &str = "__consumer_offsets";
 const CONSUMER_PROTOCOL: &str = "consumer";
 
 impl Admin {
     /// Lists the groups of all brokers, sorted by name.
     pub(crate) async fn groups(&self) -> Result<Vec<GroupListing>, Throwable> {
         let mut groups = BTreeMap::new();
-        for node in self.nodes().await? {
-            let response = self.ask_broker(node.id, &ListGroupsRequest::default()).await?;
-            // A broker whose coordinator is not running has no groups.
-            if ErrorCode::from_code(response.error_code) != ErrorCode::CoordinatorNotAvailable {
-                check(response.error_code, None)?;
-            }
+        for response in self.retrying(async || self.list_groups_once().await).await? {
             for group in response.groups {
                 let is_it = |kind: &&&str| kind.eq_ignore_ascii_case(&group.group_type);
                 let kind = TYPES.iter().find(is_it).unwrap_or(&CLASSIC);
@@ -79,6 +76,34 @@ impl Admin {
         Ok(groups.into_values().collect())
     }
 
+    /// Fails with a transient error if the list may be incomplete: a broker lists only the groups that it coordinates at that moment.
+    async fn list_groups_once(&self) -> Result<Vec<ListGroupsResponse>, ClientError> {
+        // Naming the topic would count as a denied access for a user who may not describe it.
+        let coordinators = async || -> Result<Vec<_>, ClientError> {
+            let topics = self.cluster.metadata(Topics::All).await?.topics;
+            let partitions =
+                topics.iter().filter(|it| &*it.name == OFFSETS_TOPIC).flat_map(|it| &it.partitions);
+            Ok(partitions.map(|it| (it.leader, it.leader_epoch)).collect())
+        };
+        let (before, mut responses) = (coordinators().await?, Vec::new());
+        for (broker, response) in on_all_brokers(&self.cluster, &ListGroupsRequest::default()).await? {
+            let response = response?;
+            ClientError::check(response.error_code, None, || format!("the groups of broker {broker}"))?;
+            responses.push(response);
+        }
+        if before.iter().any(|(leader, _)| leader.is_none()) || coordinators().await? != before {
+            let message = Some(format!(
+                "A partition of {OFFSETS_TOPIC} has no stable leader, so its groups cannot be listed."
+            ));
+            return Err(ClientError::Refused {
+                code: ErrorCode::CoordinatorNotAvailable,
+                message,
+                what: "groups".to_owned(),
+            });
+        }
+        Ok(responses)
+    }
+
     /// Lists only the consumer groups.
     pub(crate) async fn consumer_groups(&self) -> Result<Vec<GroupListing>, Throwable> {
         let mut groups = self.groups().await?;
@@ -89,38 +114,34 @@ impl Admin {
         Ok(groups)
     }
 
-    async fn coordinator(&self, group: &str) -> Result<Node, Throwable> {
+    async fn coordinator(&self, group: &str) -> Result<Node, ClientError> {
         let request = FindCoordinatorRequest { coordinator_keys: vec![group.into()], ..Default::default() };
-        let deadline = self.deadline();
-        loop {
-            let response = self.ask(&request).await?;
-            let found = response.coordinators.into_iter().next().unwrap_or_default();
-            if back_off_if_retriable(found.error_code, deadline).await {
-                continue;
-            }
-            check(found.error_code, found.error_message.as_deref())?;
-            return Ok(Node {
-                is_fenced: false,
-                id: found.node_id,
-                host: found.host.to_string(),
-                port: found.port,
-                rack: None,
-            });
-        }
+        let found =
+            self.cluster.send_any(&request).await?.coordinators.into_iter().next().unwrap_or_default();
+        ClientError::check(found.error_code, found.error_message.as_deref(), || {
+            format!("the coordinator of {group}")
+        })?;
+        Ok(Node {
+            is_fenced: false,
+            id: found.node_id,
+            host: found.host.to_string(),
+            port: found.port,
+            rack: None,
+        })
     }
 
     /// Describes one group, retrying transient errors.
     pub(crate) async fn describe_group(&self, id: &str) -> Result<Group, Throwable> {
-        let deadline = self.deadline();
-        loop {
+        let describe = async || {
             let coordinator = self.coordinator(id).await?;
-            match groups::describe_raw(&self.cluster, Target::Broker(BrokerId(coordinator.id)), id).await {
-                Ok(RawDescription::Consumer(group)) => return Ok(of_consumers(group, coordinator)),
-                Ok(RawDescription::Classic(group)) => return classic(group, coordinator),
-                Err(error)
-                    if back_off_if_retriable(error.code().map_or(0, ErrorCode::code), deadline).await => {}
-                Err(error) => return Err(error.into()),
-            }
+            Ok((
+                groups::describe_raw(&self.cluster, Target::Broker(BrokerId(coordinator.id)), id).await?,
+                coordinator,
+            ))
+        };
+        match self.retrying(describe).await? {
+            (RawDescription::Consumer(group), coordinator) => Ok(of_consumers(group, coordinator)),
+            (RawDescription::Classic(group), coordinator) => classic(group, coordinator),
         }
     }
 

@@ -9,6 +9,7 @@ use protocol::messages::api_versions::{ApiVersion, ApiVersionsRequest, ApiVersio
 use protocol::messages::delete_acls::{
     DeleteAclsFilterResult, DeleteAclsMatchingAcl, DeleteAclsRequest, DeleteAclsResponse,
 };
+use protocol::messages::list_groups::{ListGroupsRequest, ListGroupsResponse, ListedGroup};
 use protocol::messages::metadata::{MetadataRequest, MetadataResponse, MetadataResponseBroker};
 use protocol::{ApiKey, Bytes, RequestPrefix};
 use security::acl::ResourceType;
@@ -55,7 +56,9 @@ impl Broker {
                     max_version,
                     ..Default::default()
                 };
-                let api_keys = [(ApiKey::Metadata, 9), (ApiKey::DeleteAcls, 3)].map(api).to_vec();
+                let api_keys = [(ApiKey::Metadata, 9), (ApiKey::DeleteAcls, 3), (ApiKey::ListGroups, 4)]
+                    .map(api)
+                    .to_vec();
                 let response = ApiVersionsResponse { api_keys, ..Default::default() };
                 encode_response_of::<ApiVersionsRequest>(&response, api_version, correlation_id)
             }
@@ -109,4 +112,38 @@ async fn the_controller_is_asked_if_the_broker_does_not_forward() {
     let controller_port = Some(HEALTHY.start().await);
     let bootstrap = Broker { filter_error: ErrorCode::NotController, controller_port, ..HEALTHY };
     assert_eq!(delete_acls(bootstrap).await, Ok(()));
+}
+
+#[tokio::test]
+async fn groups_are_listed_despite_a_reset_and_a_coordinator_that_is_not_ready() {
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let port = listener.local_addr().unwrap().port();
+    tokio::spawn(async move {
+        let (mut stream, _) = listener.accept().await.unwrap();
+        let mut errors = vec![
+            Some(ErrorCode::None),
+            Some(ErrorCode::CoordinatorLoadInProgress),
+            Some(ErrorCode::CoordinatorNotAvailable),
+            None,
+        ];
+        while let Ok(len) = stream.read_u32().await {
+            let mut frame = vec![0; len as usize];
+            stream.read_exact(&mut frame).await.unwrap();
+            let RequestPrefix { api_key, api_version, correlation_id } = RequestPrefix::peek(&frame).unwrap();
+            let response = if api_key != ApiKey::ListGroups.code() {
+                Broker { controller_port: Some(port), ..HEALTHY }.respond(&frame)
+            } else if let Some(error) = errors.pop().unwrap() {
+                let groups = vec![ListedGroup::default(); usize::from(errors.is_empty())];
+                let response = ListGroupsResponse { error_code: error.code(), groups, ..Default::default() };
+                encode_response_of::<ListGroupsRequest>(&response, api_version, correlation_id).unwrap()
+            } else {
+                drop(stream);
+                (stream, _) = listener.accept().await.unwrap();
+                continue;
+            };
+            stream.write_all(&response).await.unwrap();
+        }
+    });
+    let admin = Admin::new(Cluster::new(ClientOptions::new("127.0.0.1", port)));
+    assert_eq!(admin.groups().await.unwrap().len(), 1);
 }
