@@ -25,7 +25,7 @@ use node::Node;
 
 use disk_usage::DiskUsage;
 pub use failure_detector::FailureDetector;
-pub use lifecycle::Lifecycle;
+pub use lifecycle::{HANDOVER_NOTICE, Lifecycle};
 pub use successor::hand_over;
 
 #[derive(Debug)]

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! registered ── heartbeats: "caught up to offset n" ─▶ unfenced
-//!            ── SIGTERM: "wants to stop" ─▶ leadership handed over, may stop
+//!            ── SIGTERM: "wants to stop" ─▶ leadership handed over ─▶ clients have noticed ─▶ fenced, may stop
 //!            ── decommissioned ─▶ no registration, no heartbeats ── decommission cancelled ─▶ registered
 //! ```
 
@@ -16,6 +16,7 @@ use metadata::{MetadataDelta, MetadataImage};
 use model::{ApiError, BrokerEpoch, BrokerId, ErrorCode, Uuid};
 use node::Node;
 use node::cordons;
+use node::topics::TRANSACTION_STATE;
 use parking_lot::Mutex;
 use protocol::messages::broker_heartbeat::BrokerHeartbeatRequest;
 use protocol::tags;
@@ -43,6 +44,13 @@ const HEARTBEAT_VERSION: i16 = 2;
 const CONTROLLED_SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(30);
 /// Shorter timeout that applies when no heartbeat is answered, because there is no active controller.
 const NO_RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// How long a broker that leaves the cluster stays listed, and keeps answering, after it has handed over its leaderships.
+///
+/// Some clients look for a new coordinator only when the old one answers NOT_COORDINATOR. If that broker has left the metadata before,
+/// librdkafka waits for it in `send_offsets_to_transaction`, whatever the timeout, and sarama rejoins its group. By default, consumers
+/// send a heartbeat every three seconds.
+pub const HANDOVER_NOTICE: Duration = Duration::from_millis(3_500);
 
 /// State shared between the broker and its heartbeat task.
 #[derive(Debug)]
@@ -166,7 +174,7 @@ impl Lifecycle {
     pub(crate) async fn send_heartbeats(&self) {
         let interval_ms = self.node.config.get_int(keys::BROKER_HEARTBEAT_INTERVAL_MS).unsigned_abs();
         let interval = Duration::from_millis(interval_ms.into());
-        let mut retry = RETRY_INTERVAL;
+        let (mut retry, mut has_handed_over) = (RETRY_INTERVAL, false);
         loop {
             if let Some(own) = self.node.registration.as_ref().filter(|_| !self.node.is_registered())
                 && self.node.shutdown.run_until_cancelled(Box::pin(self.rejoin(own))).await.is_none()
@@ -182,6 +190,10 @@ impl Lifecycle {
                 Ok(answer) => {
                     retry = RETRY_INTERVAL;
                     self.answers.send_modify(|answers| *answers += 1);
+                    if is_stopping && !std::mem::replace(&mut has_handed_over, true) {
+                        // The next heartbeat makes the controller unlist this broker.
+                        self.node.shutdown.run_until_cancelled(self.wait_for_clients()).await;
+                    }
                     if is_stopping || answer.is_fenced { EAGER_INTERVAL.min(interval) } else { interval }
                 }
                 Err(error) => {
@@ -196,6 +208,17 @@ impl Lifecycle {
                 () = self.heartbeat_requested.notified() => {}
                 () = self.node.shutdown.cancelled() => return,
             }
+        }
+    }
+
+    /// Gives clients time to learn from this broker that it has handed over. Without clients, returns at once.
+    async fn wait_for_clients(&self) {
+        // Other nodes report no software. Nor do some clients, but only transactional ones depend on the wait.
+        let has_clients = self.node.metrics.software.all().iter().any(|software| software.connections() > 0)
+            || self.node.image().topic(TRANSACTION_STATE).is_some();
+        if has_clients {
+            let session_timeout = self.node.config.get_duration(keys::BROKER_SESSION_TIMEOUT_MS);
+            tokio::time::sleep(HANDOVER_NOTICE.min(session_timeout / 2)).await;
         }
     }
 

@@ -5,7 +5,8 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use metadata::MetadataImage;
+use membership::HANDOVER_NOTICE;
+use metadata::{MetadataImage, NodeState};
 use model::{ApiError, BrokerId, ErrorCode, Offset, clamp};
 use node::clock;
 use timebase::Monotonic;
@@ -39,6 +40,8 @@ struct Driver {
 /// A round that sees the same inputs and sizes as the previous one has nothing to do.
 #[derive(PartialEq)]
 struct Inputs {
+    /// A decommission has begun so recently that its broker must stay listed.
+    is_handing_over: bool,
     offset: Offset,
     /// Brokers that have been down for too long to wait for as the target of a move.
     lost: BTreeSet<BrokerId>,
@@ -89,6 +92,13 @@ fn has_work(service: &Balancing, image: &MetadataImage) -> bool {
             .any(|(_, _, partition)| partition.is_moved_by_controller() || must_evacuate(image, partition))
 }
 
+fn is_handing_over(image: &MetadataImage) -> bool {
+    image.node_states().any(|(_, state)| {
+        matches!(state, NodeState::Decommissioning { since, replicas_at_start: 1.., .. }
+            if clock::now().0.abs_diff(since.0) < clamp::millis_u64(HANDOVER_NOTICE))
+    })
+}
+
 impl Driver {
     /// Runs a round if one is due, and returns how long to pause at least.
     async fn tick(&mut self, service: &Balancing, offset: Offset, settings: Settings) -> Duration {
@@ -98,7 +108,14 @@ impl Driver {
             let rebuild_after_ms =
                 settings.rebuild_after_ms.filter(|_| settings.is_enabled).unwrap_or(i64::MAX);
             let lost = status.downtimes.at_least(TARGET_DOWN_MS_MAX.min(rebuild_after_ms), now);
-            Inputs { offset, lost, overdue: status.downtimes.at_least(rebuild_after_ms, now), reported }
+            let is_handing_over = is_handing_over(&service.node.controller.image());
+            Inputs {
+                is_handing_over,
+                offset,
+                lost,
+                overdue: status.downtimes.at_least(rebuild_after_ms, now),
+                reported,
+            }
         };
         if self
             .last_round
@@ -136,8 +153,10 @@ impl Driver {
                 "abandoned moves whose target is down, full or leaving; they are planned again"
             );
         }
-        for id in controller.finish_decommissions().await? {
-            tracing::info!(node = %id, "decommissioned a node: it has no replicas and no registration");
+        if !is_handing_over(&controller.image()) {
+            for id in controller.finish_decommissions().await? {
+                tracing::info!(node = %id, "decommissioned a node: it has no replicas and no registration");
+            }
         }
         let image = controller.image();
         if !settings.is_enabled
