@@ -4,8 +4,9 @@
 //! The remote copy becomes the only one once the local replicas delete the segment, so a corrupt segment must
 //! not be uploaded.
 
+use model::Offset;
 use model::batch::{BATCH_HEADER_LEN, CRC_FROM, crc};
-use model::{BatchHeader, Offset};
+use storage::BatchCursor;
 
 use crate::indexes::{INTERVAL_BYTES, IndexEntry};
 use crate::segment::RemoteSegment;
@@ -16,14 +17,12 @@ pub(crate) const BATCH_BYTES_MAX: usize = 256 << 20;
 #[derive(Debug)]
 pub(crate) struct SegmentWalk {
     start_offset: Offset,
-    end_offset: Offset,
     /// Compaction may have left a segment without any batch.
     is_empty: bool,
     /// Number of bytes consumed.
     position: u64,
     batch: Batch,
-    /// The minimum base offset of the next batch.
-    next_offset: Offset,
+    cursor: BatchCursor,
     max_timestamp: i64,
     entries: Vec<IndexEntry>,
 }
@@ -44,11 +43,10 @@ impl SegmentWalk {
     pub(crate) fn new(segment: &RemoteSegment) -> Self {
         Self {
             start_offset: segment.start_offset,
-            end_offset: segment.end_offset(),
             is_empty: segment.size_bytes == 0,
             position: 0,
             batch: Batch::Header(Vec::with_capacity(BATCH_HEADER_LEN)),
-            next_offset: segment.start_offset,
+            cursor: BatchCursor::within(segment.start_offset..segment.end_offset()),
             max_timestamp: -1,
             entries: Vec::new(),
         }
@@ -85,18 +83,11 @@ impl SegmentWalk {
     }
 
     fn begin_batch(&mut self, bytes: &[u8], position: u64) -> Result<(), String> {
-        let header = BatchHeader::parse(bytes).map_err(|error| format!("at byte {position}, {error}"))?;
+        // `finish` notices a batch that extends past the end.
+        let header =
+            self.cursor.next(bytes, u64::MAX).map_err(|error| format!("at byte {position}, {error}"))?;
         if header.size() > BATCH_BYTES_MAX {
             return Err(format!("at byte {position}, a batch is too large ({} bytes)", header.size()));
-        }
-        if header.base_offset < self.next_offset || header.next_offset() > self.end_offset {
-            return Err(format!(
-                "at byte {position}, a batch has offsets {} to {}, outside the expected range {} to {}",
-                header.base_offset,
-                header.last_offset(),
-                self.next_offset,
-                self.end_offset.0 - 1
-            ));
         }
         if self.entries.last().is_none_or(|last| position >= u64::from(last.position) + INTERVAL_BYTES) {
             let relative_offset = u32::try_from(header.base_offset.0 - self.start_offset.0);
@@ -109,7 +100,6 @@ impl SegmentWalk {
             let timestamp_before = self.max_timestamp;
             self.entries.push(IndexEntry { relative_offset, position, timestamp_before });
         }
-        self.next_offset = header.next_offset();
         self.max_timestamp = self.max_timestamp.max(header.max_timestamp);
         let crc = crc(bytes.get(CRC_FROM..).unwrap_or_default());
         let left = header.size() - BATCH_HEADER_LEN;

@@ -4,6 +4,7 @@ use std::ops::Range;
 
 use model::{BatchHeader, Offset};
 
+use crate::batch_cursor::BatchCursor;
 use crate::epoch_cache::LeaderEpochCache;
 use crate::gap_index::OffsetCheck;
 use crate::gap_limits::GapLimits;
@@ -47,6 +48,11 @@ impl Extent {
             offset_check: None,
             truncations: 0,
         }
+    }
+
+    /// Returns the cursor after a batch that ends at `next`.
+    pub(crate) fn cursor_at(&self, next: Offset) -> BatchCursor {
+        BatchCursor::within(next..self.offsets.end).contiguous_from(self.contiguous_from)
     }
 
     /// Fails if the gap index has another base offset for the batch at `position`.

@@ -14,6 +14,7 @@
 
 #![cfg_attr(test, allow(clippy::disallowed_methods, reason = "tests may spawn without a supervisor"))]
 
+mod batch_cursor;
 mod boot_marker;
 pub mod checkpoint;
 pub mod cleaner;
@@ -61,6 +62,7 @@ pub mod validate;
 mod verify;
 pub mod wakeups;
 
+pub use batch_cursor::BatchCursor;
 pub use damage::Damage;
 pub use extent::Extent;
 pub use fault::Fault;

@@ -10,6 +10,7 @@ use bytes::Bytes;
 use model::batch::{BATCH_HEADER_LEN, BatchHeader};
 use model::{Millis, Offset, clamp};
 
+use crate::batch_cursor::parse_within;
 use crate::damage::Damage;
 use crate::error::StorageError;
 use crate::extent::Extent;
@@ -298,14 +299,9 @@ impl<'a> HeaderScan<'a> {
         if self.position >= self.end {
             return Ok(None);
         }
-        let position = self.position;
-        let header = BatchHeader::parse(self.header_bytes()?).map_err(|e| self.corrupt(e.to_string()))?;
-        let next = position + header.size() as u64;
-        if next > self.end {
-            return Err(self
-                .corrupt(format!("a batch of {} bytes extends past the end of the segment", header.size())));
-        }
-        self.position = next;
+        let (position, bytes_left) = (self.position, self.end - self.position);
+        let header = parse_within(self.header_bytes()?, bytes_left).map_err(|reason| self.corrupt(reason))?;
+        self.position += header.size() as u64;
         Ok(Some((position, header)))
     }
 

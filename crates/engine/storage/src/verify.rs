@@ -8,6 +8,7 @@ use std::io;
 use model::batch::{BATCH_HEADER_LEN, CRC_FROM, MAGIC};
 use model::{BatchHeader, LeaderEpoch, Offset};
 
+use crate::batch_cursor::BatchCursor;
 use crate::damage::Damage;
 use crate::extent::Extent;
 use crate::fault::Fault;
@@ -27,7 +28,7 @@ const MAGIC_AT: u64 = 16;
 
 type Read = fn(&dyn File, &mut [u8], u64) -> io::Result<usize>;
 /// The position of a batch, and the end offset and leader epoch of the previous one.
-type Cursor = (u64, Offset, Option<LeaderEpoch>);
+type Progress = (u64, Offset, Option<LeaderEpoch>);
 
 /// Returns the damaged ranges. The result is incomplete if `pace` stops the scan.
 pub(crate) fn verify(file: &dyn File, extent: &Extent, pace: Option<&dyn Pace>) -> io::Result<Vec<Damage>> {
@@ -42,11 +43,11 @@ pub(crate) fn verify_mapped(
     extent: &Extent,
     visit: &mut dyn FnMut(&BatchHeader),
 ) -> io::Result<Vec<Damage>> {
-    let mut cursor = start_of(extent);
-    while cursor.0 < extent.positions.end {
-        let (at, ..) = cursor;
+    let mut progress = start_of(extent);
+    while progress.0 < extent.positions.end {
+        let (at, ..) = progress;
         let len = (extent.positions.end - at).min(VIEW_BYTES_MAX) as usize;
-        let view = || try_inspect(file, at, len, |bytes| intact_prefix(bytes, extent, cursor));
+        let view = || try_inspect(file, at, len, |bytes| intact_prefix(bytes, extent, progress));
         let viewed = view().or_else(|| file.try_load(at, len).then(view)?);
         let Some((headers, end)) = viewed.filter(|(headers, _)| !headers.is_empty()) else { break };
         // The gap index is another file, so it is read outside the view.
@@ -57,21 +58,21 @@ pub(crate) fn verify_mapped(
             break;
         }
         headers.iter().for_each(&mut *visit);
-        cursor = end;
+        progress = end;
     }
-    run(Scan::new(file, read_around_errors, extent, None), cursor, visit)
+    run(Scan::new(file, read_around_errors, extent, None), progress, visit)
 }
 
-/// Returns the headers of the intact batches with which `bytes`, the file's contents at `cursor`, begin, and the cursor after them.
-fn intact_prefix(bytes: &[u8], extent: &Extent, cursor: Cursor) -> (Vec<BatchHeader>, Cursor) {
-    let (mut position, mut next, mut epoch) = cursor;
+/// Returns the headers of the intact batches with which `bytes`, the file's contents at `progress`, begin, and the progress after them.
+fn intact_prefix(bytes: &[u8], extent: &Extent, progress: Progress) -> (Vec<BatchHeader>, Progress) {
+    let (mut position, mut next, mut epoch) = progress;
     let window = position..position + bytes.len() as u64;
     let mut scan = Scan { source: Source::Mapped(bytes), extent, pace: None, buffer: Vec::new(), window };
     let mut headers = Vec::new();
     while position < scan.window.end
         && next < extent.offsets.end
         && let Ok(Ok(header)) = scan.check(position, next, epoch)
-        && header.base_offset <= next.max(extent.contiguous_from)
+        && !extent.cursor_at(next).lacks_batches_before(&header)
     {
         (position, next) = (position + header.size() as u64, header.next_offset());
         epoch = Some(header.partition_leader_epoch);
@@ -90,18 +91,22 @@ pub(crate) fn verify_readable(
     run(Scan::new(file, |file, buffer, at| file.read_at(buffer, at), extent, None), start_of(extent), visit)
 }
 
-fn start_of(extent: &Extent) -> Cursor {
+fn start_of(extent: &Extent) -> Progress {
     (extent.positions.start, extent.offsets.start, None)
 }
 
-fn run(mut scan: Scan<'_>, cursor: Cursor, visit: &mut dyn FnMut(&BatchHeader)) -> io::Result<Vec<Damage>> {
+fn run(
+    mut scan: Scan<'_>,
+    progress: Progress,
+    visit: &mut dyn FnMut(&BatchHeader),
+) -> io::Result<Vec<Damage>> {
     let (&Extent { segment, ref positions, ref offsets, contiguous_from, known_end, .. }, pace) =
         (scan.extent, scan.pace);
-    let ((mut position, mut next, mut epoch), mut found) = (cursor, Vec::new());
+    let ((mut position, mut next, mut epoch), mut found) = (progress, Vec::new());
     while position < positions.end && next < offsets.end && !pace.is_some_and(Pace::is_stopping) {
         let checked = match scan.check(position, next, epoch)? {
             Ok(header)
-                if header.base_offset > next.max(contiguous_from)
+                if scan.extent.cursor_at(next).lacks_batches_before(&header)
                     && !scan.is_confirmed(position, &header)? =>
             {
                 Err(format!("base offset {}, expected {next}", header.base_offset))
@@ -112,7 +117,7 @@ fn run(mut scan: Scan<'_>, cursor: Cursor, visit: &mut dyn FnMut(&BatchHeader)) 
         match checked {
             Ok(header) => {
                 visit(&header);
-                if header.base_offset > next.max(contiguous_from) {
+                if scan.extent.cursor_at(next).lacks_batches_before(&header) {
                     found.push(Damage::missing(segment, next..header.base_offset, position));
                 }
                 (position, next) = (position + header.size() as u64, header.next_offset());
@@ -252,26 +257,10 @@ impl<'a> Scan<'a> {
 
     /// Returns the header at `position` if it can belong to a batch from offset `next` on.
     fn header(&mut self, position: u64, next: Offset) -> io::Result<Result<BatchHeader, String>> {
-        let (end_offset, bytes) = (self.extent.offsets.end, self.extent.positions.end);
-        Ok(match BatchHeader::parse(self.bytes(position, BATCH_HEADER_LEN)?) {
-            Err(error) => Err(error.to_string()),
-            Ok(header) if position + header.size() as u64 > bytes => {
-                Err(format!("a batch of {} bytes extends past the end of the segment", header.size()))
-            }
-            Ok(header)
-                if header.base_offset < next
-                    || header.last_offset_delta < 0
-                    || header.next_offset() > end_offset =>
-            {
-                Err(format!(
-                    "offsets {} to {}, expected {next} to {}",
-                    header.base_offset,
-                    header.last_offset(),
-                    end_offset.0 - 1
-                ))
-            }
-            Ok(header) => Ok(header),
-        })
+        // A batch after a gap can be intact, so the callers judge gaps.
+        let mut cursor = BatchCursor::within(next..self.extent.offsets.end);
+        let bytes_left = self.extent.positions.end.saturating_sub(position);
+        Ok(cursor.next(self.bytes(position, BATCH_HEADER_LEN)?, bytes_left))
     }
 
     /// Returns the position and offset of the first intact batch after the damaged one at `position`, or the end of the extent.

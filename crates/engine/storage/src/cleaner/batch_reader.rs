@@ -4,9 +4,10 @@
 //! for a throttled cleaner, and the bytes written out could differ from the bytes whose checksum was verified.
 
 use model::batch::{BATCH_HEADER_LEN, check_crc};
-use model::{BatchHeader, Offset, clamp};
+use model::{BatchHeader, clamp};
 
 use super::Pace;
+use crate::batch_cursor::BatchCursor;
 use crate::error::StorageError;
 use crate::fs::mapped_reads::copy_at;
 use crate::log::SealedFile;
@@ -14,8 +15,7 @@ use crate::log::SealedFile;
 /// A sequential reader of one segment file.
 pub(crate) struct BatchReader<'a> {
     segment: &'a SealedFile,
-    /// The end offset of the previous batch.
-    next_offset: Offset,
+    cursor: BatchCursor,
     /// File position of the next batch.
     position: u64,
     end: u64,
@@ -46,7 +46,7 @@ impl<'a> BatchReader<'a> {
         (window.filled, window.at) = (0, 0);
         Self {
             segment,
-            next_offset: segment.extent.offsets.start,
+            cursor: BatchCursor::within(segment.extent.offsets.clone()),
             position: 0,
             end: segment.bytes,
             window,
@@ -67,31 +67,22 @@ impl<'a> BatchReader<'a> {
         if self.position >= self.end {
             return Ok(None);
         }
-        let header = BatchHeader::parse(self.bytes(BATCH_HEADER_LEN)?);
-        let header = header.map_err(|error| self.corrupt(error.to_string()))?;
-        if self.position + header.size() as u64 > self.end {
-            return Err(self
-                .corrupt(format!("a batch of {} bytes extends past the end of the segment", header.size())));
-        }
+        // A wrong offset could make compaction keep a key's older value, and would look legitimate in the new segment.
+        let (mut cursor, bytes_left) = (self.cursor, self.end - self.position);
+        let header =
+            cursor.next(self.bytes(BATCH_HEADER_LEN)?, bytes_left).map_err(|reason| self.corrupt(reason))?;
         if let Err(error) = check_crc(self.bytes(header.size())?) {
             return Err(self.corrupt(error.to_string()));
         }
-        self.check_offsets(&header).map_err(|reason| self.corrupt(reason))?;
-        self.next_offset = header.next_offset();
+        self.segment
+            .extent
+            .check_base_offset(self.position, &header)
+            .map_err(|reason| self.corrupt(reason))?;
+        self.cursor = cursor;
         let start = self.window.at;
         self.window.at += header.size();
         self.position += header.size() as u64;
         Ok(Some((header, self.window.bytes.get(start..self.window.at).unwrap_or_default())))
-    }
-
-    /// A wrong offset could make compaction keep a key's older value, and would look legitimate in the new segment.
-    fn check_offsets(&self, header: &BatchHeader) -> Result<(), String> {
-        let (from, end) = (self.next_offset, self.segment.extent.offsets.end);
-        if header.base_offset < from || header.next_offset() > end {
-            let (first, last) = (header.base_offset, header.last_offset());
-            return Err(format!("offsets {first} to {last}, expected {from} to {}", end.0 - 1));
-        }
-        self.segment.extent.check_base_offset(self.position, header)
     }
 
     /// Returns `wanted` bytes from the start of the next batch, or fewer at the end of the file.

@@ -15,6 +15,7 @@ use model::{LeaderEpoch, Millis, Offset, clamp};
 
 use super::stored::Stored;
 use super::{AppendError, Log, PendingGaps, StorageError};
+use crate::batch_cursor::BatchCursor;
 use crate::epoch_cache::{LeaderEpochCache, replace_checkpoint};
 use crate::fs::serving::run_blocking;
 use crate::fs::{File, Open, read_exact_at, remove_if_exists};
@@ -161,7 +162,9 @@ impl Log {
     /// headers.
     fn check_batches(&self, batches: &Bytes) -> Result<Vec<BatchHeader>, StorageError> {
         let mut headers = Vec::with_capacity(batches.len().div_ceil(64 << 10));
-        let (mut position, mut next, mut epoch) = (0, self.log_end_offset, self.epochs.latest());
+        let epoch = self.epochs.latest().unwrap_or(LeaderEpoch(i32::MIN));
+        let (mut position, mut cursor) =
+            (0, BatchCursor::starting_at(self.log_end_offset).epochs_from(epoch));
         for batch in Batches::new(batches) {
             let refuse = |reason: String| StorageError::Corrupt {
                 path: self.location.dir.join("(from the leader)"),
@@ -170,19 +173,8 @@ impl Log {
             };
             let (header, bytes) = batch.map_err(|error| refuse(error.to_string()))?;
             check_crc(bytes).map_err(|error| refuse(error.to_string()))?;
-            if header.base_offset < next || header.last_offset_delta < 0 {
-                return Err(refuse(format!("base offset {}, expected {next}", header.base_offset)));
-            }
-            if Some(header.partition_leader_epoch) < epoch {
-                return Err(refuse(format!(
-                    "leader epoch {} is older than that of the previous batch",
-                    header.partition_leader_epoch
-                )));
-            }
-            epoch = Some(header.partition_leader_epoch);
-            next = header.next_offset();
+            headers.push(cursor.accept(header).map_err(refuse)?);
             position += bytes.len() as u64;
-            headers.push(header);
         }
         Ok(headers)
     }

@@ -7,6 +7,7 @@ use model::batch::{BATCH_HEADER_LEN, BatchError, BatchHeader, check_crc};
 use model::{LeaderEpoch, Offset, clamp};
 
 use super::Method;
+use crate::batch_cursor::BatchCursor;
 use crate::error::StorageError;
 use crate::fs::File;
 use crate::fs::mapped_reads::{try_copy, try_inspect};
@@ -115,17 +116,15 @@ impl Check<'_> {
     fn inspect_batch(&mut self, position: u64) -> Result<Result<BatchHeader, Mismatch>, StorageError> {
         let read_ahead =
             if self.method == Method::VerifyTail && self.is_past_flushed() { CHECK_BYTES } else { HOP_BYTES };
+        let mut cursor = self.cursor();
         let bytes = self.window.at(self.file, self.path, position, BATCH_HEADER_LEN, read_ahead)?;
         if is_padding(bytes.get(..BATCH_HEADER_LEN).unwrap_or(bytes)) {
             return Ok(Err(Mismatch::Empty));
         }
-        let header = match BatchHeader::parse(bytes) {
+        let header = match cursor.next(bytes, self.file_len.saturating_sub(position)) {
             Ok(header) => header,
-            Err(error) => return Ok(Err(Mismatch::NotABatch(error.to_string()))),
+            Err(reason) => return Ok(Err(Mismatch::NotABatch(reason))),
         };
-        if let Some(reason) = self.contradicts(&header, position) {
-            return Ok(Err(Mismatch::NotABatch(reason)));
-        }
         if header.next_offset() > self.trusted_below || self.is_last_written(&header, position)? {
             let Some(checked) = self.window.check_crc(self.file, self.path, position, header.size())? else {
                 return Ok(Err(Mismatch::NotABatch("the file is shorter than its reported size".into())));
@@ -137,31 +136,18 @@ impl Check<'_> {
         Ok(Ok(header))
     }
 
-    /// Returns the reason the header is implausible here, if it is. The checksum covers neither the offset
-    /// nor the leader epoch, so they need their own checks.
-    fn contradicts(&self, header: &BatchHeader, position: u64) -> Option<String> {
-        let next = self.expected.unwrap_or(header.base_offset);
-        if position + header.size() as u64 > self.file_len {
-            return Some("the batch extends past the end of the file".into());
+    /// Returns the cursor before the next batch. The gaps that it allows depend on how far the scan has come.
+    fn cursor(&self) -> BatchCursor {
+        let cursor =
+            BatchCursor::starting_at(self.expected.unwrap_or(Offset(i64::MIN))).epochs_from(self.epoch);
+        match self.expected {
+            Some(next) if !self.gaps => cursor.contiguous_from(next),
+            Some(next) if self.method != Method::Resume || next < self.flushed_below => {
+                cursor.contiguous_from(self.contiguous_from)
+            }
+            // The previous batch is unknown, or a gap may be newer than the stored limit.
+            _ => cursor,
         }
-        let may_be_new = self.method == Method::Resume && next >= self.flushed_below;
-        let may_follow_gap = self.gaps && (header.base_offset <= self.contiguous_from || may_be_new);
-        if header.base_offset < next || (header.base_offset > next && !may_follow_gap) {
-            return Some(format!("base offset {}, expected {next}", header.base_offset));
-        }
-        if header.last_offset_delta < 0 {
-            return Some(format!("last offset delta {}", header.last_offset_delta));
-        }
-        // `next_offset` saturates, and no offset could follow this one.
-        if header.next_offset() == Offset(i64::MAX) {
-            return Some(format!("base offset {} is out of range", header.base_offset));
-        }
-        (header.partition_leader_epoch < self.epoch).then(|| {
-            format!(
-                "leader epoch {} is older than the preceding epoch {}",
-                header.partition_leader_epoch, self.epoch
-            )
-        })
     }
 }
 

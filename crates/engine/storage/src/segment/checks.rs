@@ -10,6 +10,7 @@ use model::Offset;
 use model::batch::check_crc;
 
 use super::{BatchAt, Segment};
+use crate::batch_cursor::BatchCursor;
 use crate::error::StorageError;
 use crate::fs::mapped_reads::inspect;
 use crate::gap_index::{GapIndex, OffsetCheck};
@@ -58,23 +59,20 @@ impl Segment {
     fn check_order(
         &self,
         position: u64,
-        mut floor: Offset,
+        floor: Offset,
         offset: Offset,
         end: Offset,
     ) -> Result<Option<BatchAt>, StorageError> {
         let (file, path) = (self.file()?, self.path());
         let (mut scan, mut before) = (self.scan(&*file, &path, position, self.size), None);
+        let mut cursor = BatchCursor::within(floor..end);
         while let Some((position, header)) = scan.next()? {
-            if header.base_offset < floor {
-                return Err(self.corrupt(
-                    position,
-                    format!("base offset {}, expected at least {floor}", header.base_offset),
-                ));
-            } else if floor > offset {
+            let is_second = cursor.next_offset() > offset;
+            let header = cursor.accept(header).map_err(|reason| self.corrupt(position, reason))?;
+            if is_second {
                 break;
             }
-            floor = header.next_offset();
-            if floor <= offset {
+            if header.next_offset() <= offset {
                 before = Some(BatchAt { position, header });
             }
         }
