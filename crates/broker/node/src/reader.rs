@@ -12,7 +12,7 @@ use model::{ApiError, ErrorCode, LeaderEpoch, Offset};
 use network::file_work;
 use replication::{FetchIsolation, Partition, PartitionError};
 use storage::TimestampOffset;
-use storage::log::Log;
+use storage::log::TimeLookup;
 
 use crate::clock;
 
@@ -68,8 +68,8 @@ impl PartitionReader {
 
     /// Returns the first record, local or remote, whose timestamp is at least `timestamp`.
     ///
-    /// The local log is searched first. A record that is deleted locally meanwhile has then been found, and
-    /// one that was already deleted is in remote storage.
+    /// The local log is searched first. A record that is deleted locally afterwards has then been found, and
+    /// one that was deleted earlier is in remote storage.
     ///
     /// # Errors
     /// This broker is not the leader, or remote storage is unavailable.
@@ -82,13 +82,9 @@ impl PartitionReader {
     ) -> Result<Option<TimestampOffset>, LookupError> {
         let searched = Arc::clone(partition);
         let search_disk = move || {
-            let mut local_start = Offset::ZERO;
-            let find = |log: &mut Log, end| {
-                local_start = log.log_start_offset();
-                log.offset_for_timestamp(timestamp, end)
-            };
-            let found = searched.find_offset(find, isolation, leader_epoch, clock::now())?;
-            Ok::<_, PartitionError>((local_start, found))
+            let mut lookup = TimeLookup::at_or_after(timestamp);
+            let found = searched.find_offset(&mut lookup, isolation, leader_epoch, clock::now())?;
+            Ok::<_, PartitionError>((lookup.log_start_offset(), found))
         };
         let (local_start, on_disk) = file_work::run(search_disk).await?;
         let start = partition.status().map_or(Offset::ZERO, |status| status.log_start_offset);

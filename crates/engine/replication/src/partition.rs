@@ -14,6 +14,7 @@ mod deleting;
 mod error;
 mod following;
 pub mod isr_changes;
+mod lookup;
 mod mirroring;
 mod moving;
 mod open;
@@ -40,7 +41,7 @@ use parking_lot::{Mutex, MutexGuard};
 use storage::ConfigView;
 use storage::fs::read_limit::ReadLimited;
 use storage::log::Writers;
-use storage::log::{AppendError, AppendInfo, Log, LogConfig, StorageError, TimestampOffset};
+use storage::log::{AppendError, AppendInfo, Log, LogConfig, StorageError};
 use storage::log_manager::{LogListener, LogManager, ManagedLog};
 use storage::validate::ValidBatch;
 use timebase::Monotonic;
@@ -346,28 +347,6 @@ impl Partition {
         let epoch_start = open.leader().map_or(Offset(0), Leader::epoch_start);
         let offsets = PartitionOffsets { epoch_start, ..offsets(&mut log, open.high_watermark()) };
         query(&mut log, offsets).map_err(|error| failed(&open.log, error))
-    }
-
-    /// Runs the offset lookup `find`, limited to the records that `isolation` makes visible.
-    ///
-    /// # Errors
-    /// Same as [`Self::read`]. `EndUnknown` if nothing was found, but a match may lie past the high watermark
-    /// known to this new leader.
-    pub fn find_offset(
-        &self,
-        find: impl FnOnce(&mut Log, Offset) -> Result<Option<TimestampOffset>, StorageError>,
-        isolation: FetchIsolation,
-        current_leader_epoch: LeaderEpoch,
-        now: Millis,
-    ) -> Result<Option<TimestampOffset>, PartitionError> {
-        let (found, offsets) = self.with_log(current_leader_epoch, now, |log, offsets| {
-            let end = offsets.upper_bound(isolation);
-            Ok((find(log, end)?.filter(|found| found.offset < end), offsets))
-        })?;
-        if found.is_none() {
-            offsets.known_upper_bound(isolation)?;
-        }
-        Ok(found)
     }
 
     /// # Errors

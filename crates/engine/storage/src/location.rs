@@ -14,10 +14,13 @@ pub(crate) const INDEX_SUFFIX: &str = ".index";
 pub(crate) const TIME_INDEX_SUFFIX: &str = ".timeindex";
 pub(crate) const TXN_INDEX_SUFFIX: &str = ".txnindex";
 pub(crate) const GAP_INDEX_SUFFIX: &str = ".gapindex";
+pub(crate) const MAX_TIMESTAMP_SUFFIX: &str = ".maxtimestamp";
 pub(crate) const SNAPSHOT_SUFFIX: &str = ".snapshot";
 /// The suffixes of a segment's files, with the log file first.
-pub(crate) const SEGMENT_SUFFIXES: [&str; 5] =
-    [LOG_SUFFIX, INDEX_SUFFIX, TIME_INDEX_SUFFIX, TXN_INDEX_SUFFIX, GAP_INDEX_SUFFIX];
+pub(crate) const SEGMENT_SUFFIXES: [&str; 6] =
+    [LOG_SUFFIX, INDEX_SUFFIX, TIME_INDEX_SUFFIX, TXN_INDEX_SUFFIX, GAP_INDEX_SUFFIX, MAX_TIMESTAMP_SUFFIX];
+/// The suffixes of a segment's files that other programs may not know, and leave behind.
+pub(crate) const OPTIONAL_SUFFIXES: [&str; 2] = [GAP_INDEX_SUFFIX, MAX_TIMESTAMP_SUFFIX];
 
 /// Files that compaction is writing.
 pub(crate) const CLEANED_SUFFIX: &str = ".cleaned";
@@ -51,6 +54,10 @@ impl LogLocation {
     pub(crate) fn staged(&self, stage: &'static str) -> Arc<Self> {
         let Self { fs, dir, is_future, .. } = self;
         Arc::new(Self { fs: Arc::clone(fs), dir: dir.clone(), stage, is_future: *is_future })
+    }
+
+    pub(crate) fn is_staged(&self) -> bool {
+        !self.stage.is_empty()
     }
 
     pub(crate) fn path(&self, offset: Offset, suffix: &str) -> PathBuf {

@@ -73,7 +73,7 @@ pub use retention::{Expired, PendingDeletion};
 use stored::Stored;
 use tiered::Tiered;
 pub use tiered::{SegmentToCopy, TieredStart};
-pub use timestamps::{TimestampOffset, first_record_at};
+pub use timestamps::{TimeLookup, TimestampOffset, first_record_at};
 
 /// A partition's log.
 #[derive(Debug)]

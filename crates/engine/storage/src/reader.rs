@@ -15,7 +15,7 @@ use crate::damage::Damage;
 use crate::error::StorageError;
 use crate::extent::Extent;
 use crate::fs::in_memory::InMemory;
-use crate::fs::mapped_reads::{append_to, copy_at};
+use crate::fs::mapped_reads::{append_to, copy_at, inspect};
 use crate::fs::{File, Viewed, read_exact_at};
 use crate::newest::NewestBatches;
 
@@ -263,6 +263,8 @@ pub(crate) struct HeaderScan<'a> {
     in_a_row: u32,
     /// Consecutive chunks that did not adjoin the one before.
     jumps: u32,
+    /// Every chunk is long, whatever the size of the batches.
+    is_long: bool,
 }
 
 impl<'a> HeaderScan<'a> {
@@ -281,6 +283,24 @@ impl<'a> HeaderScan<'a> {
             chunk_len: 0,
             in_a_row: 0,
             jumps: 0,
+            is_long: false,
+        }
+    }
+
+    /// Makes all reads large, for a scan that may cover many batches.
+    pub(crate) fn in_long_chunks(self) -> Self {
+        Self { is_long: true, ..self }
+    }
+
+    /// Applies `look` to the batch at `position`, which [`Self::next`] has just returned.
+    pub(crate) fn inspect<T>(&self, position: u64, look: impl Fn(&[u8]) -> T) -> Result<T, StorageError> {
+        let (start, len) =
+            (clamp::size(position - self.chunk_position), clamp::size(self.position - position));
+        match self.long_chunk.get(..self.chunk_len).and_then(|chunk| chunk.get(start..start + len)) {
+            Some(batch) => Ok(look(batch)),
+            None => {
+                inspect(self.file, position, len, look).map_err(|error| StorageError::io(self.path, error))
+            }
         }
     }
 
@@ -323,7 +343,8 @@ impl<'a> HeaderScan<'a> {
     }
 
     fn read_chunk(&mut self) -> Result<(), StorageError> {
-        self.long_chunk.resize(if self.in_a_row < CHUNKS_IN_A_ROW { 0 } else { LONG_CHUNK_BYTES }, 0);
+        let is_long = self.is_long || self.in_a_row >= CHUNKS_IN_A_ROW;
+        self.long_chunk.resize(if is_long { LONG_CHUNK_BYTES } else { 0 }, 0);
         let chunk = if self.long_chunk.is_empty() { &mut self.chunk[..] } else { &mut self.long_chunk };
         let wanted = clamp::size(self.end - self.position).min(chunk.len());
         let chunk = chunk.get_mut(..wanted).unwrap_or_default();

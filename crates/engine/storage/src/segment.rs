@@ -1,6 +1,7 @@
 //! One segment: a file of record batches and its indexes.
 
 mod checks;
+mod max_timestamp;
 
 use std::ops::Range;
 use std::path::PathBuf;
@@ -15,13 +16,14 @@ use crate::fs::{File, FileSlot, remove_if_exists};
 use crate::gap_index::GapIndex;
 use crate::gap_limits::GapLimits;
 use crate::location::{
-    DELETED_SUFFIX, GAP_INDEX_SUFFIX, INDEX_SUFFIX, LOG_SUFFIX, LogLocation, SEGMENT_SUFFIXES,
+    DELETED_SUFFIX, INDEX_SUFFIX, LOG_SUFFIX, LogLocation, OPTIONAL_SUFFIXES, SEGMENT_SUFFIXES,
 };
 use crate::offset_index::OffsetIndex;
 use crate::reader::HeaderScan;
 use crate::sparse_batches::SparseBatches;
-use crate::time_index::{MaxTimestamp, TimeIndex};
+use crate::time_index::{MaxTimestamp, NO_TIMESTAMP, TimeIndex};
 use crate::txn_index::TxnIndex;
+use max_timestamp::Unverified;
 
 /// Precedes zero padding: the header of a batch that is longer than any file. Apache Kafka's tools treat it as a
 /// batch that is still being written and stop there, whereas they report bare zeros as corruption.
@@ -51,8 +53,10 @@ pub(crate) struct Segment {
     pub(crate) created: Millis,
     /// The largest timestamp, or `None` if it has not been loaded yet.
     max_timestamp: Option<MaxTimestamp>,
-    /// `max_timestamp` is exact, because every batch has been seen since the segment was created or opened.
-    has_seen_all: bool,
+    /// Set while `max_timestamp` rests on the time index alone.
+    unverified: Option<Unverified>,
+    /// The batches are known to reach the segment's end offset.
+    is_end_checked: bool,
     /// The largest timestamp of the first batch, from which the segment's age counts; `None`: not known yet.
     first_timestamp: Option<i64>,
     /// In order of position.
@@ -69,17 +73,15 @@ pub(crate) struct BatchAt {
     pub(crate) header: BatchHeader,
 }
 
-/// The value for "no timestamp", as in Kafka's empty batches.
-const NO_TIMESTAMP: i64 = -1;
-
 impl Segment {
     /// Creates a segment that has no files yet.
     pub(crate) fn new(location: &Arc<LogLocation>, base_offset: Offset, now: Millis) -> Self {
         Self {
             index: OffsetIndex::new(Arc::clone(location), base_offset),
             time_index: TimeIndex::new(Arc::clone(location), base_offset),
-            max_timestamp: Some(MaxTimestamp { timestamp: NO_TIMESTAMP, offset: base_offset }),
-            has_seen_all: true,
+            max_timestamp: Some(MaxTimestamp::none(base_offset)),
+            unverified: None,
+            is_end_checked: true,
             ..Self::existing(location, base_offset, 0, now)
         }
     }
@@ -98,7 +100,8 @@ impl Segment {
             bytes_since_index_entry: 0,
             created: now,
             max_timestamp: None,
-            has_seen_all: false,
+            unverified: Some(Unverified::new(base_offset, size)),
+            is_end_checked: false,
             first_timestamp: None,
             damage: Vec::new(),
             unknown_outcomes: None,
@@ -111,7 +114,8 @@ impl Segment {
         Self {
             txn_index: self.txn_index.at(Arc::clone(location)),
             max_timestamp: self.max_timestamp,
-            has_seen_all: self.has_seen_all,
+            unverified: self.unverified.clone(),
+            is_end_checked: self.is_end_checked,
             first_timestamp: self.first_timestamp,
             unknown_outcomes: self.unknown_outcomes.clone(),
             sparse_batches: self.sparse_batches.clone(),
@@ -191,9 +195,10 @@ impl Segment {
     /// Records a batch that was appended to the file. If an index entry cannot be created, it is skipped and
     /// lookups scan a little further.
     pub(crate) fn add(&mut self, header: &BatchHeader, interval_bytes: i32) {
-        let mut max = self.max_timestamp().unwrap_or(self.no_timestamp());
-        if header.max_timestamp > max.timestamp {
-            max = MaxTimestamp { timestamp: header.max_timestamp, offset: header.last_offset() };
+        let mut max = self.max_timestamp().unwrap_or(MaxTimestamp::none(self.base_offset));
+        max.raise(MaxTimestamp::of(header));
+        if let Some(unverified) = &mut self.unverified {
+            unverified.add(self.size, MaxTimestamp::of(header));
         }
         self.max_timestamp = Some(max);
         if self.size == 0 {
@@ -230,14 +235,10 @@ impl Segment {
 
     /// Completes the time index after a power loss. Returns the files to sync.
     pub(crate) fn complete_time_index(&mut self) -> Result<[Arc<dyn File>; 2], StorageError> {
-        self.find_max_timestamp()?;
+        self.verify_max_timestamp()?;
         let max = self.max_timestamp()?;
         let written = self.time_index.maybe_push(max).and_then(|()| self.write_out());
         written.map_err(|error| self.failed(error))
-    }
-
-    fn no_timestamp(&self) -> MaxTimestamp {
-        MaxTimestamp { timestamp: NO_TIMESTAMP, offset: self.base_offset }
     }
 
     fn failed(&self, error: std::io::Error) -> StorageError {
@@ -251,7 +252,7 @@ impl Segment {
             Some(known) => Ok(known),
             None => {
                 let last = self.time_index.last().map_err(|e| self.failed(e))?;
-                Ok(last.unwrap_or(self.no_timestamp()))
+                Ok(last.unwrap_or(MaxTimestamp::none(self.base_offset)))
             }
         }
     }
@@ -401,20 +402,20 @@ impl Segment {
         self.txn_index.file().map_err(|error| self.failed(error))
     }
 
-    /// Returns the base offset of the last batch.
-    pub(crate) fn last_batch(&self) -> Result<Option<Offset>, StorageError> {
+    pub(crate) fn last_batch(&self) -> Result<Option<BatchAt>, StorageError> {
         let from = self.index.batch_before(self.size).map_err(|e| self.failed(e))?;
         let (file, path) = (self.file()?, self.path());
         let mut scan = self.scan(&*file, &path, from, self.size);
         let mut last = None;
-        while let Some((_, header)) = scan.next()? {
-            last = Some(header.base_offset);
+        while let Some((position, header)) = scan.next()? {
+            last = Some(BatchAt { position, header });
         }
         Ok(last)
     }
 
     /// Writes the final and all buffered entries to the index files. Returns the files to sync.
     pub(crate) fn seal(&mut self) -> Result<Vec<Arc<dyn File>>, StorageError> {
+        self.maybe_store_max_timestamp();
         let max = self.max_timestamp()?;
         let sealed = (|| {
             if max.timestamp > NO_TIMESTAMP {
@@ -454,33 +455,9 @@ impl Segment {
         self.bytes_since_index_entry = 0;
         // The time index entry for the remaining batches may have been superseded by a removed batch's, so
         // rescan them.
-        (self.max_timestamp, self.has_seen_all) = (None, false);
+        (self.max_timestamp, self.unverified) = (None, Some(Unverified::new(self.base_offset, position)));
         self.first_timestamp = None;
-        self.find_max_timestamp()
-    }
-
-    /// Scans the batches after the last time index entry for larger timestamps. Does so only once, since it
-    /// may read the whole segment.
-    pub(crate) fn find_max_timestamp(&mut self) -> Result<(), StorageError> {
-        if self.has_seen_all {
-            return Ok(());
-        }
-        let start = self.batch_with(self.max_timestamp()?)?;
-        let (mut max, from) = match start {
-            Some(start) => (self.max_timestamp()?, start.position),
-            // Only the time index knows the timestamps of damaged batches.
-            None if !self.damage.is_empty() => (self.max_timestamp()?, 0),
-            None => (self.no_timestamp(), 0),
-        };
-        let (file, path) = (self.file()?, self.path());
-        let mut scan = self.scan(&*file, &path, from, self.size);
-        while let Some((_, header)) = scan.next()? {
-            if header.max_timestamp > max.timestamp {
-                max = MaxTimestamp { timestamp: header.max_timestamp, offset: header.last_offset() };
-            }
-        }
-        (self.max_timestamp, self.has_seen_all) = (Some(max), true);
-        Ok(())
+        self.verify_max_timestamp()
     }
 
     /// Returns the batch that a time index entry names, unless the entry is wrong.
@@ -498,12 +475,14 @@ impl Segment {
     /// Returns the time that `retention.ms` applies to: the largest timestamp, or the file's modification
     /// time if no batch has one.
     pub(crate) fn last_written(&mut self) -> Result<Millis, StorageError> {
+        let max = self.cached_max_timestamp()?;
+        if max > NO_TIMESTAMP { Ok(Millis(max)) } else { self.modified() }
+    }
+
+    /// Like [`Self::max_timestamp`], but reads the time index only once.
+    pub(crate) fn cached_max_timestamp(&mut self) -> Result<i64, StorageError> {
         let max = self.max_timestamp()?;
-        if max.timestamp > NO_TIMESTAMP {
-            self.max_timestamp = Some(max);
-            return Ok(Millis(max.timestamp));
-        }
-        self.modified()
+        Ok(self.max_timestamp.insert(max).timestamp)
     }
 
     /// Returns the file's modification time, which is no earlier than the last append.
@@ -533,14 +512,15 @@ impl Segment {
 
     /// Removes the files. Existing slices stay readable.
     pub(crate) fn remove(&self) -> Result<(), StorageError> {
-        let gap_index = self.location.path(self.base_offset, GAP_INDEX_SUFFIX);
+        let remove =
+            |suffix| remove_if_exists(&*self.location.fs, &self.location.path(self.base_offset, suffix));
         let removed = self
             .location
             .remove(&self.slot, self.base_offset, LOG_SUFFIX)
             .and_then(|()| self.index.remove())
             .and_then(|()| self.time_index.remove())
             .and_then(|()| self.txn_index.remove())
-            .and_then(|()| remove_if_exists(&*self.location.fs, &gap_index));
+            .and_then(|()| OPTIONAL_SUFFIXES.into_iter().try_for_each(remove));
         removed.map_err(|error| self.failed(error))
     }
 
@@ -555,11 +535,6 @@ impl Segment {
     /// Returns whether the indexes are plausible for this file.
     pub(crate) fn has_sane_indexes(&self) -> bool {
         self.index.is_sane(self.size) && self.time_index.is_sane()
-    }
-
-    /// Returns whether [`Self::find_max_timestamp`] has nothing to do.
-    pub(crate) fn has_seen_all(&self) -> bool {
-        self.has_seen_all
     }
 
     /// Forgets the entries of the offset and time index, whose files may be unreadable.

@@ -6,7 +6,7 @@
 use std::io;
 use std::sync::Arc;
 
-use model::Offset;
+use model::{BatchHeader, Offset};
 
 use crate::fs::File;
 use crate::index_file::{Entry, IndexFile};
@@ -41,6 +41,27 @@ impl Entry for TimeEntry {
 pub(crate) struct MaxTimestamp {
     pub(crate) timestamp: i64,
     pub(crate) offset: Offset,
+}
+
+/// The value for "no timestamp", as in Kafka's empty batches.
+pub(crate) const NO_TIMESTAMP: i64 = -1;
+
+impl MaxTimestamp {
+    pub(crate) fn none(base_offset: Offset) -> Self {
+        Self { timestamp: NO_TIMESTAMP, offset: base_offset }
+    }
+
+    pub(crate) fn of(batch: &BatchHeader) -> Self {
+        Self { timestamp: batch.max_timestamp, offset: batch.last_offset() }
+    }
+
+    /// Includes `other`, which may describe earlier or later batches.
+    pub(crate) fn raise(&mut self, other: Self) {
+        if other.timestamp > self.timestamp || other.timestamp == self.timestamp && other.offset < self.offset
+        {
+            *self = other;
+        }
+    }
 }
 
 /// The time index of one segment.

@@ -28,7 +28,7 @@ use protocol::messages::list_offsets::{
 };
 use replication::{FetchIsolation, Partition, PartitionError};
 use security::acl::{Operation, ResourceType};
-use storage::log::{Log, TimestampOffset};
+use storage::log::{TimeLookup, TimestampOffset};
 use tokio::time::{Instant, timeout_at};
 
 use super::fetch::is_isolation_level;
@@ -276,8 +276,7 @@ fn find(
             Ok(at(start, log.epoch_for_offset(start).unwrap_or(leader_epoch)))
         }),
         MAX_TIMESTAMP => {
-            let found =
-                partition.find_offset(|log, _| log.offset_of_max_timestamp(), isolation, epoch, now)?;
+            let found = partition.find_offset(&mut TimeLookup::of_max_timestamp(), isolation, epoch, now)?;
             Ok(found.unwrap_or(nothing))
         }
         LATEST_TIERED | EARLIEST_PENDING_UPLOAD => partition.with_log(epoch, now, |log, offsets| {
@@ -297,8 +296,8 @@ fn find(
             Ok(at(offset, log.epoch_for_offset(offset).unwrap_or(leader_epoch)))
         }),
         timestamp => {
-            let find = |log: &mut Log, end| log.offset_for_timestamp(timestamp, end);
-            let found = partition.find_offset(find, isolation, epoch, now)?;
+            let found =
+                partition.find_offset(&mut TimeLookup::at_or_after(timestamp), isolation, epoch, now)?;
             Ok(found.unwrap_or(nothing))
         }
     }

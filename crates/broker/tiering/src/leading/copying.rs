@@ -32,6 +32,7 @@ impl LeaderPass<'_> {
             let (partition, epoch) = (Arc::clone(self.partition), self.epoch);
             let find = move || {
                 let now = clock::now();
+                while !partition.with_log(epoch, now, |log, _| log.prepare_copy(from))? {}
                 let next = |log: &mut Log, offsets: PartitionOffsets| {
                     log.next_to_copy(from, offsets.last_stable_offset, now)
                 };

@@ -119,7 +119,7 @@ impl Log {
             facts.push(SegmentFacts {
                 base_offset: segment.base_offset,
                 bytes: segment.size,
-                max_timestamp: if min_lag > 0 { segment.max_timestamp()?.timestamp } else { -1 },
+                max_timestamp: if min_lag > 0 { segment.cached_max_timestamp()? } else { -1 },
                 first_timestamp: match max_lag {
                     i64::MAX => -1,
                     // A timestamp in the future, or none, must not postpone compaction.
@@ -198,7 +198,7 @@ impl Log {
     ) -> Result<Result<Option<Offset>, Changed>, StorageError> {
         let mut segments = self.stored.iter().flat_map(|stored| stored.segments.iter());
         match segments.find(|segment| segment.base_offset == base_offset) {
-            Some(segment) => segment.last_batch().map(Ok),
+            Some(segment) => Ok(Ok(segment.last_batch()?.map(|last| last.header.base_offset))),
             None => Ok(Err(Changed)),
         }
     }
@@ -257,6 +257,7 @@ impl Log {
         }
         segment.close_files();
         *segment = segment.at(&location);
+        segment.maybe_store_max_timestamp();
         // An empty transaction index was only needed to replace the old one. Failing to remove it is
         // harmless.
         drop(segment.txn_index.remove_if_empty());

@@ -29,6 +29,8 @@ pub struct Expired {
     /// Segments expired by `retention.ms`.
     pub by_time: u64,
     pub bytes: u64,
+    /// The check has stopped to verify a segment's age. Release the log's lock, and repeat it.
+    pub(crate) is_unfinished: bool,
 }
 
 impl Expired {
@@ -41,6 +43,7 @@ impl Expired {
         self.by_size += other.by_size;
         self.by_time += other.by_time;
         self.bytes += other.bytes;
+        self.is_unfinished |= other.is_unfinished;
     }
 }
 
@@ -66,17 +69,21 @@ pub(super) struct Limits {
 }
 
 /// Returns whether every record in the segment is older than the limit. The time index may have been
-/// truncated by Apache Kafka or in a restored backup, so it is verified before records are deleted.
-fn is_older(segment: &mut Segment, now: Millis, limits: Limits) -> Result<bool, StorageError> {
+/// truncated by Apache Kafka or in a restored backup, so it is verified before records are deleted. Returns `None` after a
+/// step of that verification.
+fn is_older(segment: &mut Segment, now: Millis, limits: Limits) -> Result<Option<bool>, StorageError> {
     let is_older = |written: Millis| now.0.saturating_sub(written.0) > limits.ms;
     if limits.counts_from_append && is_older(segment.modified()?) {
-        return Ok(true);
+        return Ok(Some(true));
     }
     if !is_older(segment.last_written()?) {
-        return Ok(false);
+        return Ok(Some(false));
     }
-    segment.find_max_timestamp()?;
-    Ok(is_older(segment.last_written()?))
+    if segment.is_max_timestamp_verified() {
+        Ok(Some(true))
+    } else {
+        segment.step_max_timestamp().map(|_| None)
+    }
 }
 
 impl Log {
@@ -90,10 +97,17 @@ impl Log {
         high_watermark: Offset,
         now: Millis,
     ) -> Result<Expired, StorageError> {
-        self.enforce_retention_as(true, high_watermark, now)
+        let mut expired = Expired::default();
+        loop {
+            expired.add(self.enforce_retention_as(true, high_watermark, now)?);
+            if !std::mem::take(&mut expired.is_unfinished) {
+                return Ok(expired);
+            }
+        }
     }
 
-    /// Like [`Self::enforce_retention`]. Only a leader may advance the log start offset; a follower removes what the leader has deleted.
+    /// One step of [`Self::enforce_retention`], short enough for the log's lock. Only a leader may advance the log start offset; a
+    /// follower removes what the leader has deleted.
     pub(crate) fn enforce_retention_as(
         &mut self,
         is_leader: bool,
@@ -171,10 +185,19 @@ impl Log {
             }
             if excess.is_some_and(|excess| excess >= segment.size) {
                 expired.by_size += 1;
-            } else if retention_ms >= 0 && is_older(segment, now, limits)? {
-                expired.by_time += 1;
-            } else {
+            } else if retention_ms < 0 {
                 break;
+            } else {
+                match is_older(segment, now, limits)? {
+                    Some(true) => expired.by_time += 1,
+                    Some(false) => break,
+                    None => {
+                        return Ok((
+                            Expired { is_unfinished: true, ..Expired::default() },
+                            self.log_start_offset,
+                        ));
+                    }
+                }
             }
             excess = excess.map(|excess| excess.saturating_sub(segment.size));
             expired.bytes += segment.size;

@@ -7,6 +7,7 @@ mod copies;
 mod damage;
 mod full_disk;
 mod large_batch;
+mod long_segments;
 mod mapped;
 mod missing_hints;
 mod producer_expiry;

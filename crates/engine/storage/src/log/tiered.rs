@@ -186,7 +186,7 @@ impl Log {
             up_to: tiered.copied_up_to.min(active),
             counts_from_append: true,
         };
-        let (expired, new_start) = self.expired(limits, high_watermark, now)?;
+        let (mut expired, new_start) = self.expired(limits, high_watermark, now)?;
         if expired.segments() > 0 {
             self.log_start_offset = new_start;
             tracing::debug!(
@@ -198,8 +198,12 @@ impl Log {
         }
         let is_rest = self.log_start_offset >= active && self.active_segment_has_records();
         let limits = Limits { up_to: Offset(i64::MAX), ..limits };
-        if is_rest && self.may_roll() && self.expired(limits, high_watermark, now)?.1 == self.log_end_offset {
-            self.roll(self.log_end_offset, now)?;
+        if is_rest && self.may_roll() {
+            let (rest, end) = self.expired(limits, high_watermark, now)?;
+            expired.is_unfinished |= rest.is_unfinished;
+            if end == self.log_end_offset && !rest.is_unfinished {
+                self.roll(end, now)?;
+            }
         }
         Ok(expired)
     }
@@ -220,8 +224,22 @@ impl Log {
         (next.base_offset <= self.log_start_offset).then_some(next.base_offset)
     }
 
+    /// Takes one short step to verify the age of the segment that [`Self::next_to_copy`] considers. Repeat it until it returns true,
+    /// and release the log's lock in between.
+    ///
+    /// # Errors
+    /// `Corrupt`, `Io`.
+    pub fn prepare_copy(&mut self, from: Offset) -> Result<bool, StorageError> {
+        let Some(stored) = &mut self.stored else { return Ok(true) };
+        let index = stored.segment_of(from.max(self.log_start_offset));
+        match stored.segments.get_mut(index..) {
+            Some([sealed, _, ..]) if sealed.damage.is_empty() => sealed.step_max_timestamp(),
+            _ => Ok(true),
+        }
+    }
+
     /// Returns the first sealed segment with records at or after `from`, if it may be copied: it can no
-    /// longer change, and it satisfies `remote.copy.lag.*`.
+    /// longer change, its age is [verified](Self::prepare_copy), and it satisfies `remote.copy.lag.*`.
     ///
     /// # Errors
     /// `Corrupt`, `Io`.
@@ -247,7 +265,9 @@ impl Log {
             return Ok(None);
         };
         // Verify the timestamp: remote retention has nothing else to determine the copy's age from.
-        segment.find_max_timestamp()?;
+        if !segment.step_max_timestamp()? {
+            return Ok(None);
+        }
         let last_written = segment.last_written()?;
         let age_ms = now.0.saturating_sub(last_written.min(segment.modified()?).0);
         if !is_due(config, age_ms, newer_bytes) {

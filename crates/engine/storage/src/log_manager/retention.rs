@@ -81,7 +81,7 @@ impl LogManager {
             while log.responds() {
                 // If all records have expired, the log rolls and keeps the old segment's files open until they are synced.
                 self.release_descriptors();
-                let expired = log.enforce_retention(leads(&partition), now);
+                let expired = log.enforce_retention(&|| leads(&partition), now);
                 pass.expired.add(expired);
                 if expired.segments() < SEGMENTS_PER_STEP as u64 {
                     break;
@@ -141,7 +141,18 @@ impl LogManager {
 }
 
 impl ManagedLog {
-    fn enforce_retention(self: &Arc<Self>, is_leader: bool, now: Millis) -> Expired {
+    /// Works in steps, each with the role and the settings that are current then.
+    fn enforce_retention(self: &Arc<Self>, leads: &dyn Fn() -> bool, now: Millis) -> Expired {
+        let mut expired = Expired::default();
+        loop {
+            expired.add(self.step_retention(leads(), now));
+            if !std::mem::take(&mut expired.is_unfinished) || !self.responds() {
+                return expired;
+            }
+        }
+    }
+
+    fn step_retention(self: &Arc<Self>, is_leader: bool, now: Millis) -> Expired {
         let high_watermark = self.high_watermark();
         let Ok(mut log) = self.lock() else { return Expired::default() };
         let (segments, start) = (log.segment_count(), log.earliest_offset());

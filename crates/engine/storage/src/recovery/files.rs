@@ -19,7 +19,7 @@ use model::{Millis, Offset};
 use crate::error::StorageError;
 use crate::fs::remove_if_exists;
 use crate::location::{
-    CLEANED_SUFFIX, DELETED_SUFFIX, GAP_INDEX_SUFFIX, INDEX_SUFFIX, LOG_SUFFIX, LogLocation,
+    CLEANED_SUFFIX, DELETED_SUFFIX, INDEX_SUFFIX, LOG_SUFFIX, LogLocation, OPTIONAL_SUFFIXES,
     SEGMENT_SUFFIXES, SWAP_SUFFIX, TIME_INDEX_SUFFIX, TXN_INDEX_SUFFIX, parse_file_name,
 };
 use crate::producer_snapshots::snapshots;
@@ -62,9 +62,11 @@ impl Files {
             parsed.filter(|(_, suffix)| *suffix == wanted).map(|(offset, _)| offset).collect()
         };
         let logs = with(LOG_SUFFIX);
-        // A program that does not know gap indexes leaves them behind, so they are no sign of a lost segment.
-        for offset in with(GAP_INDEX_SUFFIX).difference(&logs) {
-            remove_if_exists(&*location.fs, &location.path(*offset, GAP_INDEX_SUFFIX)).map_err(failed)?;
+        // A program that does not know these files leaves them behind, so they are no sign of a lost segment.
+        for suffix in OPTIONAL_SUFFIXES {
+            for offset in with(suffix).difference(&logs) {
+                remove_if_exists(&*location.fs, &location.path(*offset, suffix)).map_err(failed)?;
+            }
         }
         let indexes = [INDEX_SUFFIX, TIME_INDEX_SUFFIX, TXN_INDEX_SUFFIX].into_iter().flat_map(with);
         let orphans = indexes.filter(|offset| !logs.contains(offset)).collect();

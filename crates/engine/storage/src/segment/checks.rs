@@ -14,8 +14,27 @@ use crate::batch_cursor::BatchCursor;
 use crate::error::StorageError;
 use crate::fs::mapped_reads::inspect;
 use crate::gap_index::{GapIndex, OffsetCheck};
+use crate::gap_limits::GapLimits;
 
 impl Segment {
+    /// Returns whether a lookup by time may skip the segment for its largest timestamp. A damaged time index would hide records, and
+    /// lost ones can have any timestamp.
+    pub(crate) fn is_skippable(&self) -> bool {
+        self.is_end_checked && self.is_max_timestamp_verified()
+    }
+
+    /// Takes one short step towards [`Self::is_skippable`]. The segment ends at `end`.
+    pub(crate) fn step_to_skippable(&mut self, end: Offset, limits: GapLimits) -> Result<(), StorageError> {
+        if !self.is_end_checked && self.damage.is_empty() {
+            let found = self.end_before(end)?;
+            if found < self.known_end(end, limits)? {
+                return Err(self.missing_batches(found));
+            }
+        }
+        self.is_end_checked = true;
+        self.step_max_timestamp().map(drop)
+    }
+
     /// Checks the batches around `offset`, which no batch seems to hold. The segment ends at `end`.
     pub(crate) fn check_gap(&self, offset: Offset, end: Offset) -> Result<(), StorageError> {
         let from = self.index.position_before(Offset(offset.0 - 1)).map_err(|error| self.failed(error))?;
