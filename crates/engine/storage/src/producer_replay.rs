@@ -8,6 +8,7 @@ use crate::error::StorageError;
 use crate::fs::mapped_reads::inspect;
 use crate::producer_snapshots::load_snapshot_up_to;
 use crate::producer_state::ProducerState;
+use crate::producer_state::expiry::Appended;
 use crate::segment::Segment;
 use crate::txn_index::AbortedTxn;
 
@@ -28,16 +29,17 @@ pub(crate) fn marker(header: &BatchHeader, batch: &[u8]) -> Option<EndTxnMarker>
 pub(crate) fn apply_batch(
     producers: &mut ProducerState,
     header: &BatchHeader,
-    now: Millis,
+    appended: Appended,
     read_marker: impl FnOnce() -> Result<Option<EndTxnMarker>, StorageError>,
 ) -> Result<Option<AbortedTxn>, StorageError> {
+    let written = producers.date(header, appended);
     if !header.attributes.is_control() {
-        producers.update(header, now);
+        producers.update(header, written);
         return Ok(None);
     }
     // Other control records belong to the metadata log and have no producer.
     let Some(marker) = read_marker()? else { return Ok(None) };
-    let first_offset = producers.end_transaction(header, marker, now);
+    let first_offset = producers.end_transaction(header, marker, written);
     let last_stable_offset = producers.first_undecided_offset().unwrap_or_else(|| header.next_offset());
     Ok(first_offset.filter(|_| marker.marker == TransactionMarker::Abort).map(|first_offset| AbortedTxn {
         producer_id: header.producer_id,
@@ -91,21 +93,19 @@ pub(crate) fn first_undecided_at(
 ) -> Result<Offset, StorageError> {
     let Some(first) = segments.first() else { return Ok(offset) };
     let (from, mut producers) = load_snapshot_up_to(first.location(), offset)?;
-    replay(segments, from, offset, &mut producers, now)?;
+    replay(segments, from, offset, &mut producers, Appended::By(now))?;
     Ok(producers.first_undecided_offset().unwrap_or(offset))
 }
 
 /// Applies the batches between two offsets to the producer state, and returns the transactions that they
 /// abort. Records below the log start offset are included if they still exist: they may hold the marker of a
 /// transaction that is open in the snapshot.
-///
-/// A log does not record when a batch was appended. `written_by` stands in for that time, and must not be earlier.
 pub(crate) fn replay(
     segments: &[Segment],
     from: Offset,
     to: Offset,
     producers: &mut ProducerState,
-    written_by: Millis,
+    appended: Appended,
 ) -> Result<Vec<AbortedTxn>, StorageError> {
     let mut aborted = Vec::new();
     let first_base = segments.first().map_or(Offset(0), |segment| segment.base_offset);
@@ -149,7 +149,7 @@ pub(crate) fn replay(
                 inspect(&*file, position, header.size(), |batch| marker(&header, batch))
                     .map_err(|e| StorageError::io(&path, e))
             };
-            aborted.extend(apply_batch(producers, &header, written_by, read_marker)?);
+            aborted.extend(apply_batch(producers, &header, appended, read_marker)?);
         }
     }
     Ok(aborted)

@@ -12,6 +12,7 @@
 //! against this module.
 
 mod error;
+pub(crate) mod expiry;
 mod snapshot;
 mod verification;
 
@@ -20,6 +21,7 @@ use std::collections::{BTreeMap, HashMap, VecDeque};
 use model::{BatchHeader, EndTxnMarker, Millis, Offset, ProducerEpoch, ProducerId, TransactionMarker};
 
 pub use error::ProducerError;
+use expiry::History;
 pub use snapshot::SnapshotError;
 pub use verification::VerificationGuard;
 use verification::Verifications;
@@ -74,8 +76,8 @@ pub struct ProducerEntry {
     /// Largest record timestamp of the last batch or marker. A snapshot has one timestamp per producer, so this
     /// equals `last_written` after one is loaded.
     pub last_timestamp: i64,
-    /// This broker's time when it appended the last batch or marker, or a later time if that was replayed. Expiry
-    /// counts from here, because record timestamps are the client's choice and say nothing about its activity.
+    /// This broker's time when it appended the last batch or marker, or an estimate if that was replayed or copied later.
+    /// Expiry counts from here; see `expiry.rs`.
     pub last_written: Millis,
     pub coordinator_epoch: i32,
     pub current_txn_first_offset: Option<Offset>,
@@ -160,6 +162,8 @@ pub struct ProducerState {
     /// leader. Read-committed consumers must not see a transaction that another leader may end differently.
     decided_transactions: BTreeMap<Offset, Offset>,
     verifications: Verifications,
+    /// Allocated on first use, since most logs never need it.
+    history: Option<Box<History>>,
 }
 
 impl ProducerState {
@@ -351,9 +355,13 @@ impl ProducerState {
     /// watermark. Transactions with a marker below it are forgotten, since the high watermark never decreases
     /// on one leader.
     pub fn first_unstable_offset(&mut self, high_watermark: Offset) -> Option<Offset> {
-        self.decided_transactions.retain(|_, marker| *marker >= high_watermark);
+        self.forget_stable_transactions(high_watermark);
         let decided = self.decided_transactions.first_key_value().map(|(offset, _)| *offset);
         self.first_undecided_offset().into_iter().chain(decided).min()
+    }
+
+    pub(crate) fn forget_stable_transactions(&mut self, high_watermark: Offset) {
+        self.decided_transactions.retain(|_, marker| *marker >= high_watermark);
     }
 
     /// Copies the decided but still unstable transactions, which snapshots omit, from an earlier state of the
@@ -366,15 +374,6 @@ impl ProducerState {
     /// Returns the time of the latest write by any known producer.
     pub(crate) fn last_written(&self) -> Millis {
         self.producers.values().map(|entry| entry.last_written).max().unwrap_or(Millis(-1))
-    }
-
-    /// Removes producers that have been idle for `expiration_ms` and have no open transaction.
-    pub fn remove_expired(&mut self, now: Millis, expiration_ms: i64) {
-        self.producers.retain(|_, entry| {
-            entry.current_txn_first_offset.is_some()
-                || now.0.saturating_sub(entry.last_written.0) < expiration_ms
-        });
-        self.expire_verifications(now, expiration_ms);
     }
 }
 

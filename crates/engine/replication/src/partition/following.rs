@@ -125,7 +125,7 @@ impl Partition {
         if !records.is_empty() {
             let first_epoch =
                 BatchHeader::parse(&records).map_or(leader_epoch, |it| it.partition_leader_epoch);
-            if let Err(error) = log.append_as_follower(records, now) {
+            if let Err(error) = log.append_fetched(records, leader.high_watermark, now) {
                 drop(log);
                 run_blocking(|| self.drop_epochs_after(open, first_epoch, is_electable))?;
                 return Err(failed(&open.log, error));

@@ -119,7 +119,7 @@ fn copy_round(
             })?;
             copied.bytes = records.len() as u64;
             let mut copy = locked(future)?;
-            copy.append_as_follower(Bytes::from(records), now).map_err(of_copy)?;
+            copy.append_fetched(Bytes::from(records), log.high_watermark(), now).map_err(of_copy)?;
             follow_start(&mut copy, start).map_err(of_copy)?;
         }
         Next::Truncate(offset) => {

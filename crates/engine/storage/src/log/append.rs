@@ -22,6 +22,7 @@ use crate::fs::{File, Open, read_exact_at, remove_if_exists};
 use crate::location::LOG_SUFFIX;
 use crate::newest::NewestBatches;
 use crate::partition_metadata::{PARTITION_METADATA, encode_topic_id, load_topic_id};
+use crate::producer_state::expiry::Appended;
 use crate::segment::Segment;
 use crate::validate::ValidBatch;
 
@@ -85,7 +86,7 @@ impl Log {
         prefix[12..].copy_from_slice(&leader_epoch.0.to_be_bytes());
         let rest = batch.bytes.get(PREFIX_BYTES..).unwrap_or_default();
         self.write(&[header], &[IoSlice::new(&prefix), IoSlice::new(rest)], now)?;
-        self.note_producer(&header, &batch.bytes, now)?;
+        self.note_producer(&header, &batch.bytes, Appended::By(now))?;
         self.maybe_store_small_snapshot();
         Ok(AppendInfo {
             base_offset,
@@ -103,14 +104,28 @@ impl Log {
     /// # Errors
     /// `Corrupt` if a batch is damaged or does not follow the log's end; nothing was appended. After `Io`,
     /// some batches may have been appended; check `log_end_offset`.
-    #[expect(clippy::needless_pass_by_value, reason = "the log may keep the bytes some day")]
     pub fn append_as_follower(&mut self, batches: Bytes, now: Millis) -> Result<AppendInfo, StorageError> {
+        self.append_fetched(batches, Offset::ZERO, now)
+    }
+
+    /// Like [`Self::append_as_follower`], for a replica that may be catching up. The batches below the source's `high_watermark` were
+    /// committed without this replica, so they can have any age, and do not show that their producers are active.
+    ///
+    /// # Errors
+    /// Same as [`Self::append_as_follower`].
+    #[expect(clippy::needless_pass_by_value, reason = "the log may keep the bytes some day")]
+    pub fn append_fetched(
+        &mut self,
+        batches: Bytes,
+        high_watermark: Offset,
+        now: Millis,
+    ) -> Result<AppendInfo, StorageError> {
         let start = self.log_end_offset;
         let Some(base_offset) = self.begins_within(&batches) else {
-            return self.append_following(&batches, now);
+            return self.append_following(&batches, high_watermark, now);
         };
         run_blocking(|| self.truncate_fully_and_start_at(base_offset, now))?;
-        let appended = self.append_following(&batches, now);
+        let appended = self.append_following(&batches, high_watermark, now);
         // Even after a failure the log must start where it did, because its high watermark is there.
         if self.log_end_offset < start {
             run_blocking(|| self.truncate_fully_and_start_at(start, now))?;
@@ -129,7 +144,12 @@ impl Log {
         (is_empty && is_within && header.base_offset >= Offset(0)).then_some(header.base_offset)
     }
 
-    fn append_following(&mut self, batches: &Bytes, now: Millis) -> Result<AppendInfo, StorageError> {
+    fn append_following(
+        &mut self,
+        batches: &Bytes,
+        high_watermark: Offset,
+        now: Millis,
+    ) -> Result<AppendInfo, StorageError> {
         let headers = self.check_batches(batches)?;
         let info = AppendInfo {
             base_offset: headers.first().map_or(self.log_end_offset, |first| first.base_offset),
@@ -139,6 +159,7 @@ impl Log {
             leader_epoch: headers.last().map_or(LeaderEpoch::NONE, |last| last.partition_leader_epoch),
             is_duplicate: false,
         };
+        let earlier = Appended::Earlier { now, expiration_ms: self.config.producer_id_expiration_ms };
         let mut rest = &batches[..];
         let mut headers = &headers[..];
         while !headers.is_empty() {
@@ -149,10 +170,15 @@ impl Log {
             let mut batches = data;
             for header in group {
                 let (batch, next) = batches.split_at(header.size());
-                self.note_producer(header, batch, now)?;
+                let appended = if header.base_offset < high_watermark { earlier } else { Appended::By(now) };
+                self.note_producer(header, batch, appended)?;
                 batches = next;
             }
             (headers, rest) = (later, behind);
+        }
+        if high_watermark > Offset::ZERO {
+            // On a leader, reads do this. A follower may have no reader.
+            self.producers.forget_stable_transactions(high_watermark);
         }
         self.maybe_store_small_snapshot();
         Ok(info)

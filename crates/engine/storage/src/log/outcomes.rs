@@ -13,6 +13,7 @@ use crate::damage::Damage;
 use crate::location::SNAPSHOT_SUFFIX;
 use crate::producer_replay::replay;
 use crate::producer_snapshots::write_snapshot;
+use crate::producer_state::expiry::Appended;
 use crate::segment::Segment;
 
 impl Log {
@@ -78,7 +79,7 @@ impl Log {
                     Some(producers.first_undecided_offset().unwrap_or(from)..end);
                 break false;
             }
-            let aborted = replay(&stored.segments, from, end, &mut producers, written_by)?;
+            let aborted = replay(&stored.segments, from, end, &mut producers, Appended::By(written_by))?;
             // If the rewrite fails, readers must not use what it has left.
             let first = stored.segment_of(base_offset);
             let unknown = &mut stored.segments[first].unknown_outcomes;

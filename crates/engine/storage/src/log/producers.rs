@@ -8,10 +8,12 @@ use model::{LeaderEpoch, Millis, Offset};
 
 use super::stored::Stored;
 use super::{AppendInfo, Log, StorageError};
-use crate::fs::File;
 use crate::fs::serving::run_blocking;
+use crate::fs::{File, Open};
+use crate::location::SNAPSHOT_SUFFIX;
 use crate::producer_replay::{apply_batch, marker, remember_batches, replay};
 use crate::producer_snapshots::{load_snapshot, remove_snapshots, snapshots, write_snapshot};
+use crate::producer_state::expiry::Appended;
 use crate::producer_state::{ProducerEntry, ProducerError, ProducerState, Verdict};
 
 /// Bytes appended between producer snapshots.
@@ -41,7 +43,16 @@ impl Log {
 
     /// Removes producers that have written nothing for `producer.id.expiration.ms`. Call this periodically.
     pub fn remove_expired_producers(&mut self, now: Millis) {
+        let before = self.producers.len();
         self.producers.remove_expired(now, self.config.producer_id_expiration_ms);
+        // After a crash, a replay from the previous snapshot would bring them back.
+        if self.producers.len() < before
+            && !self.is_closed
+            && !self.failed
+            && let Err(error) = self.replace_snapshot()
+        {
+            tracing::warn!(partition = %self.partition, %error, "failed to write a producer snapshot; recovery will use an older one");
+        }
     }
 
     /// Checks whether a leader may append the batch. Returns `Some` if it is a duplicate.
@@ -76,12 +87,12 @@ impl Log {
         &mut self,
         header: &BatchHeader,
         batch: &[u8],
-        now: Millis,
+        appended: Appended,
     ) -> Result<(), StorageError> {
         if !header.has_producer_id() {
             return Ok(());
         }
-        let Some(aborted) = apply_batch(&mut self.producers, header, now, || Ok(marker(header, batch)))?
+        let Some(aborted) = apply_batch(&mut self.producers, header, appended, || Ok(marker(header, batch)))?
         else {
             return Ok(());
         };
@@ -94,7 +105,18 @@ impl Log {
 
     /// Writes a producer snapshot at `offset`, the log end offset. It becomes durable with a later flush.
     pub(super) fn store_snapshot(&mut self, offset: Offset) -> Result<(), StorageError> {
-        let file = self.write_snapshot(offset)?;
+        let file = match self.write_snapshot(offset)? {
+            // One that `replace_snapshot` has written here is not synced, even if an earlier process wrote it.
+            None if self
+                .stored
+                .as_ref()
+                .is_some_and(|it| it.snapshot_offset == offset && it.active().base_offset < offset) =>
+            {
+                let path = self.location.path(offset, SNAPSHOT_SUFFIX);
+                run_blocking(|| self.location.fs.open(&path, Open::Read)).ok()
+            }
+            written => written,
+        };
         if let (Some(stored), Some(file)) = (&mut self.stored, file) {
             stored.unsynced.file(offset, file);
             stored.unsynced.dir(offset);
@@ -138,11 +160,17 @@ impl Log {
     /// # Errors
     /// `Io`. Recovery then uses an older snapshot.
     pub fn maybe_store_snapshot(&mut self) -> Result<(), StorageError> {
+        let is_due = self.stored.as_ref().is_some_and(|stored| stored.bytes_since_snapshot > SNAPSHOT_BYTES);
+        if is_due { self.replace_snapshot() } else { Ok(()) }
+    }
+
+    /// Writes a snapshot at the log's end, and removes the previous one unless a segment begins there.
+    fn replace_snapshot(&mut self) -> Result<(), StorageError> {
         // Recovery scans for aborted transactions only after the snapshot, so all earlier ones must be
         // indexed.
-        let is_due =
-            |stored: &Stored| stored.bytes_since_snapshot > SNAPSHOT_BYTES && stored.unindexed.is_empty();
-        let Some(stored) = self.stored.as_deref().filter(|stored| is_due(stored)) else { return Ok(()) };
+        let Some(stored) = self.stored.as_deref().filter(|stored| stored.unindexed.is_empty()) else {
+            return Ok(());
+        };
         let previous = stored.snapshot_offset;
         let is_of_segment = stored.segments.iter().any(|segment| segment.base_offset == previous);
         if self.write_snapshot(self.log_end_offset)?.is_none() || is_of_segment {
@@ -164,7 +192,7 @@ impl Log {
         let (from, mut producers) = load_snapshot(&self.location, &usable).map_err(failed)?;
         stored.snapshot_offset = from;
         remember_batches(&stored.segments, from, &mut producers, Millis(i64::MIN))?;
-        replay(&stored.segments, from, end, &mut producers, self.producers.last_written())?;
+        replay(&stored.segments, from, end, &mut producers, Appended::By(self.producers.last_written()))?;
         producers.inherit_decided_transactions(&self.producers, end);
         self.producers = producers;
         Ok(())

@@ -26,6 +26,7 @@ use crate::fs::File;
 use crate::producer_replay::replay;
 use crate::producer_snapshots::load_snapshot_up_to;
 use crate::producer_state::ProducerState;
+use crate::producer_state::expiry::Appended;
 use crate::txn_index::AbortedTxn;
 
 /// The offsets of a log's records in remote storage.
@@ -299,7 +300,13 @@ impl Log {
     pub(super) fn producers_at(&self, offset: Offset) -> Result<ProducerState, StorageError> {
         let (from, mut producers) = load_snapshot_up_to(&self.location, offset)?;
         if let Some(stored) = &self.stored {
-            replay(&stored.segments, from, offset, &mut producers, self.producers.last_written())?;
+            replay(
+                &stored.segments,
+                from,
+                offset,
+                &mut producers,
+                Appended::By(self.producers.last_written()),
+            )?;
         }
         Ok(producers)
     }

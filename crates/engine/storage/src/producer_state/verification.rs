@@ -181,6 +181,7 @@ impl ProducerState {
     pub(super) fn expire_verifications(&mut self, now: Millis, expiration_ms: i64) {
         let verifications = &mut self.verifications.by_producer;
         verifications.retain(|_, pending| now.0.saturating_sub(pending.asked_at.0) < expiration_ms);
+        verifications.shrink_to(2 * verifications.len());
     }
 }
 

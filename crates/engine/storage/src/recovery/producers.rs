@@ -12,11 +12,9 @@ use crate::location::SNAPSHOT_SUFFIX;
 use crate::producer_replay::{remember_batches, replay};
 use crate::producer_snapshots::{load_snapshot, load_snapshot_up_to, remove_snapshots, write_snapshot};
 use crate::producer_state::ProducerState;
+use crate::producer_state::expiry::{Appended, RESENT_WITHIN_MS};
 use crate::segment::Segment;
 use crate::txn_index::AbortedTxn;
-
-/// A producer that has been idle for this long is assumed not to retry its batches.
-const RESENT_WITHIN_MS: i64 = 60 * 60 * 1000;
 
 impl Recovery<'_> {
     /// Loads the last trusted snapshot and replays the batches after it. Also fills the transaction indexes
@@ -55,7 +53,8 @@ impl Recovery<'_> {
                 continue;
             }
             self.check_adjoins(previous, base_offset)?;
-            self.index_aborted(segments, &replay(segments, from, base_offset, &mut producers, self.now)?)?;
+            let appended = self.appended_before(base_offset);
+            self.index_aborted(segments, &replay(segments, from, base_offset, &mut producers, appended)?)?;
             from = base_offset;
             // The state lacks the damaged batches, and a snapshot would hide that from the repair.
             if first_unseen.is_some_and(|offset| offset < base_offset) {
@@ -73,11 +72,21 @@ impl Recovery<'_> {
                 Err(error) => return Err(error),
             }
         }
-        self.index_aborted(segments, &replay(segments, from, end, &mut producers, self.now)?)?;
+        self.index_aborted(segments, &replay(segments, from, end, &mut producers, Appended::By(self.now))?)?;
         if self.plan.method == Method::Resume && self.plan.synced_below() < end {
             self.verify_recent_aborts(segments, &producers)?;
         }
         Ok((snapshot_offset, producers))
+    }
+
+    /// Returns when the batches of the sealed segment that ends at `end` were appended. A synced segment is replayed only if its snapshot
+    /// is lost or not trusted, and can have any age.
+    fn appended_before(&self, end: Offset) -> Appended {
+        if end < self.plan.synced_below() || self.plan.has_mixed_ages {
+            Appended::Earlier { now: self.now, expiration_ms: self.config.producer_id_expiration_ms }
+        } else {
+            Appended::By(self.now)
+        }
     }
 
     /// Returns `Corrupt` if a replay from `segment` to the one at `next` would miss batches that are not marked as damaged.
@@ -122,7 +131,8 @@ impl Recovery<'_> {
             return Ok(());
         }
         let (from, mut producers) = load_snapshot_up_to(self.location, start)?;
-        let mut aborted = replay(segments, from, self.report.log_end_offset, &mut producers, self.now)?;
+        let mut aborted =
+            replay(segments, from, self.report.log_end_offset, &mut producers, Appended::By(self.now))?;
         aborted.retain(|it| it.last_offset >= start);
         if aborted != indexed {
             recent.iter().try_for_each(|segment| segment.txn_index.truncate_to(start))?;
@@ -143,7 +153,10 @@ impl Recovery<'_> {
             if *to > self.rewritten_from {
                 let (from, mut producers) = load_snapshot(self.location, &snapshots[..index])
                     .map_err(|error| StorageError::io(&self.location.dir, error))?;
-                self.index_aborted(segments, &replay(segments, from, *to, &mut producers, self.now)?)?;
+                self.index_aborted(
+                    segments,
+                    &replay(segments, from, *to, &mut producers, Appended::By(self.now))?,
+                )?;
             }
         }
         Ok(())
