@@ -13,7 +13,7 @@ thread_local! {
     static READS: Cell<u64> = const { Cell::new(0) };
 }
 
-/// The work that may read without a limit. The log cannot be used until it has ended.
+/// The work that may read without a limit. It is rare, and needs a log that does not change meanwhile.
 #[derive(Clone, Copy, Debug)]
 pub enum Exemption {
     /// Includes the recovery.
@@ -22,6 +22,8 @@ pub enum Exemption {
     Truncating,
     /// Copies the last records to another log directory, and opens the copy.
     Moving,
+    /// Derives a lost producer snapshot or transaction index from the batches.
+    Rebuilding,
 }
 
 impl Exemption {

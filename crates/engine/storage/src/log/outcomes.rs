@@ -10,6 +10,7 @@ use model::{BatchHeader, Offset};
 
 use super::{Log, StorageError};
 use crate::damage::Damage;
+use crate::fs::read_limit::Exemption;
 use crate::location::SNAPSHOT_SUFFIX;
 use crate::producer_replay::replay;
 use crate::producer_snapshots::write_snapshot;
@@ -79,7 +80,8 @@ impl Log {
                     Some(producers.first_undecided_offset().unwrap_or(from)..end);
                 break false;
             }
-            let aborted = replay(&stored.segments, from, end, &mut producers, Appended::By(written_by))?;
+            let aborted = Exemption::Rebuilding
+                .run(|| replay(&stored.segments, from, end, &mut producers, Appended::By(written_by)))?;
             // If the rewrite fails, readers must not use what it has left.
             let first = stored.segment_of(base_offset);
             let unknown = &mut stored.segments[first].unknown_outcomes;

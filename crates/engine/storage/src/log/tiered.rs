@@ -23,6 +23,7 @@ use super::{Expired, Log, StorageError, TieredConfig};
 use crate::epoch_cache::{EpochStart, LeaderEpochCache};
 use crate::extent::Extent;
 use crate::fs::File;
+use crate::fs::read_limit::Exemption;
 use crate::producer_replay::replay;
 use crate::producer_snapshots::load_snapshot_up_to;
 use crate::producer_state::ProducerState;
@@ -300,13 +301,15 @@ impl Log {
     pub(super) fn producers_at(&self, offset: Offset) -> Result<ProducerState, StorageError> {
         let (from, mut producers) = load_snapshot_up_to(&self.location, offset)?;
         if let Some(stored) = &self.stored {
-            replay(
-                &stored.segments,
-                from,
-                offset,
-                &mut producers,
-                Appended::By(self.producers.last_written()),
-            )?;
+            Exemption::Rebuilding.run(|| {
+                replay(
+                    &stored.segments,
+                    from,
+                    offset,
+                    &mut producers,
+                    Appended::By(self.producers.last_written()),
+                )
+            })?;
         }
         Ok(producers)
     }

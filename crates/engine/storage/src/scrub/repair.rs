@@ -17,6 +17,7 @@ use crate::cleaner::swap::swap;
 use crate::cleaner::{CleanError, Pace};
 use crate::damage::Damage;
 use crate::error::StorageError;
+use crate::fs::read_limit::Exemption;
 use crate::fs::remove_if_exists;
 use crate::location::CLEANED_SUFFIX;
 use crate::log::{SealedFile, SegmentShape};
@@ -80,7 +81,7 @@ pub fn repair(
 ) -> Result<(), RepairError> {
     let _rewriting = log.rewriting.try_lock().ok_or(RepairError::Interrupted)?;
     let mut locked = log.lock()?;
-    let rewrite = locked.prepare_rewrite(base_offset, pace.now())?;
+    let rewrite = Exemption::Rebuilding.run(|| locked.prepare_rewrite(base_offset, pace.now()))?;
     let sealed = locked.sealed_file(base_offset)?.map_err(CleanError::from)?;
     let shape: SegmentShape = locked.segment_at(base_offset).ok_or(RepairError::Interrupted)?.shape;
     let (location, interval) =
