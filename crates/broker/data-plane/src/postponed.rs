@@ -20,11 +20,18 @@ const BATCHES_MAX: usize = 100_000;
 pub(crate) type PartitionKey = (u64, i32);
 type Key = (PartitionKey, ProducerId, ProducerEpoch);
 
+#[derive(Debug)]
+struct Postponed {
+    base_sequence: i32,
+    attempted_at: Monotonic,
+    /// The highest base sequence that has been refused since that attempt.
+    refused_up_to: i32,
+}
+
 /// The first postponed batch of each producer and partition.
 #[derive(Debug, Default)]
 pub(crate) struct PostponedBatches {
-    /// Each one's base sequence, and the time of its last attempt.
-    batches: Mutex<HashMap<Key, (i32, Monotonic)>>,
+    batches: Mutex<HashMap<Key, Postponed>>,
     /// Spares the produce path the lock.
     has_any: AtomicBool,
 }
@@ -38,10 +45,13 @@ impl PostponedBatches {
     /// Returns whether the producer has yet to retry an earlier batch.
     pub(crate) fn has_earlier(&self, partition: PartitionKey, batch: &BatchHeader) -> bool {
         let batches = self.batches.lock();
-        batches.get(&key(partition, batch)).is_some_and(|(sequence, _)| *sequence < batch.base_sequence)
+        batches.get(&key(partition, batch)).is_some_and(|first| first.base_sequence < batch.base_sequence)
     }
 
     /// Records the response to a batch. Its producer may continue once the batch is accepted or rejected for good.
+    ///
+    /// Producers retry in order. If batch 7 comes twice without batch 6 in between, then 6 has been given up, or has gone to another
+    /// broker, and 7 takes its place.
     pub(crate) fn record(
         &self,
         partition: PartitionKey,
@@ -50,14 +60,17 @@ impl PostponedBatches {
         now: Monotonic,
     ) {
         let (mut batches, key) = (self.batches.lock(), key(partition, batch));
-        let postponed = batches.get(&key).map(|(sequence, _)| *sequence);
-        if error != ErrorCode::None && postponed.is_some_and(|sequence| sequence < batch.base_sequence) {
+        let base_sequence = batch.base_sequence;
+        if error != ErrorCode::None
+            && let Some(first) = batches.get_mut(&key).filter(|first| first.refused_up_to < base_sequence)
+        {
+            first.refused_up_to = base_sequence;
             return;
         }
         if !is_retried(error) {
             batches.remove(&key);
-        } else if postponed.is_some() || batches.len() < BATCHES_MAX {
-            batches.insert(key, (batch.base_sequence, now));
+        } else if batches.contains_key(&key) || batches.len() < BATCHES_MAX {
+            batches.insert(key, Postponed { base_sequence, attempted_at: now, refused_up_to: base_sequence });
             self.has_any.store(true, Ordering::Release);
         }
     }
@@ -65,7 +78,7 @@ impl PostponedBatches {
     /// Forgets abandoned batches. Call this periodically.
     pub(crate) fn expire(&self, now: Monotonic) {
         let mut batches = self.batches.lock();
-        batches.retain(|_, (_, attempted_at)| now.ms_since(*attempted_at) < EXPIRY_MS);
+        batches.retain(|_, first| now.ms_since(first.attempted_at) < EXPIRY_MS);
         batches.shrink_to_fit();
         self.has_any.store(!batches.is_empty(), Ordering::Release);
     }

@@ -177,6 +177,26 @@ fn a_batch_cannot_overtake_one_that_was_refused_before_its_partition_existed() {
 }
 
 #[test]
+fn a_refused_batch_that_is_never_retried_does_not_stall_its_producer() {
+    let node = Node::start();
+    let mut client = node.client();
+    let topic = client.create_topic("t", 1);
+    let to_added = |producer_id, sequence| {
+        let mut request = topic.produce(&batch(&["a"]).by(producer_id, 0, sequence));
+        request.topic_data[0].partition_data[0].index = 1;
+        request
+    };
+    assert_eq!(client.error(&to_added(7, 0)), ErrorCode::UnknownTopicOrPartition);
+    client.ok(&topic.grow_to(2));
+    eventually(|| client.error(&to_added(8, 0)), &ErrorCode::None);
+    for sequence in [5, 6, 5, 6] {
+        assert_eq!(client.error(&to_added(7, sequence)), ErrorCode::NotEnoughReplicas);
+    }
+    client.ok(&to_added(7, 5));
+    client.ok(&to_added(7, 6));
+}
+
+#[test]
 fn a_batch_that_follows_a_refused_one_is_not_reported_as_out_of_order() {
     let node = Node::start();
     let mut client = node.client();
