@@ -40,6 +40,12 @@ fn a_consumer_reads_from_a_replica_of_its_rack() {
     }
     assert_eq!(fetch(&cluster, 1, "rack-2", 101).preferred_read_replica, -1, "nobody has that");
 
+    // A consumer that does not know the follower asks again.
+    let request = FetchRequest { rack_id: "rack-2".into(), ..requests::fetch(TOPIC, 0, 0, 1 << 20) };
+    let mut consumer = cluster.connect(1);
+    assert_eq!(consumer.fetch(&request).preferred_read_replica, 2);
+    wait::until("the leader serves it", || has_records(&consumer.fetch(&request)));
+
     // A follower serves any consumer the records that it knows are committed. A broker without a replica
     // serves none.
     wait::until("the follower knows that all is committed", || {

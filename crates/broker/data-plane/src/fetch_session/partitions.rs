@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use model::{ErrorCode, Offset};
 use replication::{PartitionOffsets, PartitionRead, Watching};
+use timebase::Monotonic;
 
 use super::{FetchKey, FetchParams};
 
@@ -80,6 +81,8 @@ pub(crate) struct SessionPartition {
     pub deleted_topic: Option<Arc<str>>,
     /// Where the request in progress keeps the partition's result, if it has one.
     pub result_index: usize,
+    /// When this broker, as the leader, last sent the reader to a follower.
+    pub redirected_at: Option<Monotonic>,
     /// The offsets last sent to the reader.
     high_watermark: Offset,
     last_stable_offset: Offset,
@@ -209,6 +212,7 @@ impl SessionPartitions {
             watching: None,
             deleted_topic: None,
             result_index: 0,
+            redirected_at: None,
             high_watermark: Offset::NONE,
             last_stable_offset: Offset::NONE,
             log_start_offset: Offset::NONE,

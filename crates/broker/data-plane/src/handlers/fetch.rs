@@ -210,7 +210,10 @@ fn begin_session(context: &Context, request: &FetchRequest) -> Result<FetchConte
     let partition_count: usize = request.topics.iter().map(|topic| topic.partitions.len()).sum();
     // A client that rotates its partitions with every request would lose the same ones to every throttled response.
     let has_quota = || context.node.live.client_quotas.fetch_bytes_max(context.client()) < usize::MAX;
-    let is_kept = partition_count >= KEPT_PARTITIONS_MIN || partition_count > 1 && has_quota();
+    // The session also shows whether a consumer has ignored a redirect.
+    let is_kept = partition_count >= KEPT_PARTITIONS_MIN
+        || has_rack(context, request)
+        || partition_count > 1 && has_quota();
     let metadata = FetchMetadata {
         session_id: request.session_id,
         epoch: request.session_epoch,
@@ -224,6 +227,11 @@ fn begin_session(context: &Context, request: &FetchRequest) -> Result<FetchConte
     };
     let next_id = || rand::random::<i32>() & i32::MAX;
     context.service.fetch_sessions.begin(metadata, partition_params, &forgotten, now, next_id)
+}
+
+/// Returns whether the reader has a rack, and this broker takes racks into account.
+fn has_rack(context: &Context, request: &FetchRequest) -> bool {
+    context.node.settings.rack_aware && !request.rack_id.is_empty()
 }
 
 /// Returns whether `level` is read uncommitted or read committed.
@@ -302,7 +310,7 @@ impl Fetch {
         let wants_stored = replica.is_some() || request.unknown_tags.has(tags::STORED_BATCHES);
         let view = (!wants_stored).then(|| ConsumerView { filler: filler(context.api_version) });
         let limits = Limits { max_bytes, isolation, replica, may_follow, view };
-        let is_sent = may_follow && context.node.settings.rack_aware && !request.rack_id.is_empty();
+        let is_sent = may_follow && has_rack(&context, request);
         let rack = is_sent.then(|| request.rack_id.clone());
         let is_watching = session.is_kept;
         let takes_reports = session.is_from_follower

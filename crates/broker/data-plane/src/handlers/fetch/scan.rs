@@ -244,8 +244,8 @@ impl Fetch {
             watching.arm(requested.params.fetch_offset, self.limits.isolation);
             requested.watching = Some(watching);
         }
-        let room = self.round.room(self.limits.max_bytes);
-        let locate = || locate_one(partition, requested.params, room, self.limits, now);
+        let (params, room) = (requested.params, self.round.room(self.limits.max_bytes));
+        let locate = || locate_one(partition, params, room, self.limits, now);
         let found = try_nonblocking(|| self.locate_or_redirect(partition, requested, locate));
         self.round.is_cut_short = found.is_none();
         let found =
