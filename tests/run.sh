@@ -3,13 +3,13 @@
 #
 #   tests/run.sh [--install] [--skip STEP]... [STEP...]
 #
-# Steps: format clippy tier1 benches lints deny docs manual chart tier2. All of them run unless some are named.
+# Steps: format clippy tier1 benches lints deny docs manual chart tier2 routine. All of them run unless some are named.
 # The steps of tests/wide.sh run only if they are named: kafka packages containers matrix upgrade codec.
 # --install installs missing system packages. Without it they are listed, and whatever needs them is reported as skipped.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
-default_steps=(format clippy tier1 benches lints deny docs manual chart tier2)
+default_steps=(format clippy tier1 benches lints deny docs manual chart tier2 routine)
 all_steps=("${default_steps[@]}" kafka packages containers matrix upgrade codec)
 usage() { echo "usage: tests/run.sh [--install] [--skip STEP]... [STEP...]; steps: ${all_steps[*]}" >&2; exit 2; }
 contains() { [[ " ${*:2} " == *" $1 "* ]]; } # WORD LIST...
@@ -76,6 +76,11 @@ step_chart() {
   OTTLA_BIN=${OTTLA_BIN:-${CARGO_TARGET_DIR:-$PWD/target}/debug/ottla} HELM=$cache/helm/bin/helm "$cache/venv/bin/python" -B tests/packaging/chart.py
 }
 step_containers() { needs docker kcat python; tests/packaging/docker.sh; }
+step_routine() {
+  needs go java kcat node python rdkafka
+  OTTLA_BIN=${OTTLA_BIN:-${CARGO_TARGET_DIR:-$PWD/target}/debug/ottla} \
+    "${OTTLA_CACHE:-$HOME/.cache/ottla}/venv/bin/python" -B -m tests.routine maintenance restart
+}
 step_upgrade() {
   local previous
   needs python
@@ -134,7 +139,7 @@ run() {
 
 can_mount() { mkdir "$logs/mount" && mount -t tmpfs none "$logs/mount" 2> /dev/null && umount "$logs/mount"; }
 
-if is_chosen benches lints deny manual kafka packages chart containers tier2 matrix upgrade; then
+if is_chosen benches lints deny manual kafka packages chart containers tier2 routine matrix upgrade; then
   echo "== install"
   tests/install.sh "${install[@]}"
 fi
@@ -145,7 +150,7 @@ run format
 run clippy
 run tier1
 run benches
-! is_chosen manual kafka packages chart containers tier2 matrix upgrade || cargo test --locked --no-run --quiet
+! is_chosen manual kafka packages chart containers tier2 routine matrix upgrade || cargo test --locked --no-run --quiet
 # The static checks compute while the system tests mostly wait, so they run side by side, at a lower priority. They must end before
 # `tier2` starts, which needs Cargo's lock on the build directory.
 (renice -n 15 -p $BASHPID > /dev/null; run docs; run lints; run chart; run deny) > "$logs/static" 2>&1 &
@@ -162,6 +167,8 @@ run tier2
 run matrix
 wait $beside || touch "$logs/failed"
 cat "$logs/beside"
+# Alone, because its clients keep their default timeouts.
+run routine
 run upgrade
 # Last, because it relinks the binary that the other steps run.
 run codec

@@ -25,9 +25,13 @@ def neighbour(name: str) -> Step:
     return Step(f"neighbours-{name}", f"{BUILD}; exec tests/neighbours/run.sh {name}")
 
 
-def faults(name: str, command: str) -> Step:
+def module(name: str, command: str) -> Step:
     python = '"${OTTLA_CACHE:-$HOME/.cache/ottla}/venv/bin/python"'
-    return Step(name, f"tests/install.sh; {BUILD}; exec {python} -B -m tests.faults.{command}")
+    return Step(name, f"tests/install.sh; {BUILD}; exec {python} -B -m tests.{command}")
+
+
+def faults(name: str, command: str) -> Step:
+    return module(name, f"faults.{command}")
 
 
 def seeds(number: int) -> Step:
@@ -39,6 +43,7 @@ def seeds(number: int) -> Step:
 
 STEPS = [
     *map(wide, ["kafka", "packages", "containers", "matrix", "upgrade"]),
+    module("routine", "routine"),
     *map(neighbour, ["flink", "spark", "spring", "debezium", "embedded"]),
     *(faults(f"damage-{when}", f"damage --rounds 3 --when {when}") for when in ["stopped", "running", "power-cut"]),
     *(faults(f"damage-{scope}", f"damage --scope {scope}") for scope in ["node", "operator", "remedies"]),

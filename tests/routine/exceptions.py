@@ -1,0 +1,24 @@
+"""The problems that clients also have with Apache Kafka. Each has a row under "Known client problems" in docs/clients.md.
+
+Add one only after `SUBJECT=kafka` has shown the same failure.
+"""
+
+import re
+from collections.abc import Collection
+from dataclasses import dataclass
+
+
+@dataclass(frozen=True)
+class KnownProblem:
+    # A pattern for `CLIENT.ROLE`.
+    applications: str
+    operations: Collection[str]
+    # A pattern for the start of `KIND TEXT`.
+    problem: str
+
+
+KNOWN_PROBLEMS: list[KnownProblem] = []
+
+
+def is_known(label: str, operation: str, problem: str) -> bool:
+    return any(re.fullmatch(each.applications, label) and operation in each.operations and re.match(each.problem, problem) for each in KNOWN_PROBLEMS)
