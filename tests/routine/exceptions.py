@@ -17,7 +17,16 @@ class KnownProblem:
     problem: str
 
 
-KNOWN_PROBLEMS: list[KnownProblem] = []
+RESTARTS = ("restart", "secure")
+# Kafka has no maintenance mode, but its rolling restart moves the coordinators too.
+COORDINATOR_MOVES = (*RESTARTS, "maintenance", "add-broker", "balance", "decommission")
+
+KNOWN_PROBLEMS = [
+    KnownProblem(r"(kafkajs|kafka-go)\..*", COORDINATOR_MOVES, "rebalanced"),
+    KnownProblem(r"kafkajs\.exactly-once", COORDINATOR_MOVES, "fatal .*coordinator"),
+    KnownProblem(r"(aiokafka|kafka-python)\.rack", RESTARTS, "stalled when node 2 is back"),
+    KnownProblem(r"kafkajs\.rack", RESTARTS, "stalled when node 2 is"),
+]
 
 
 def is_known(label: str, operation: str, problem: str) -> bool:

@@ -6,7 +6,18 @@ import ssl
 from aiokafka import AIOKafkaConsumer, AIOKafkaProducer, ConsumerRebalanceListener
 from aiokafka.errors import KafkaError
 
-from .common import BOOTSTRAP, CA, INTERVAL_S, KEYS, PASSWORD, RACK, USER, now, play, report
+from .common import (
+    BOOTSTRAP,
+    CA,
+    INTERVAL_S,
+    KEYS,
+    PASSWORD,
+    RACK,
+    USER,
+    now,
+    play,
+    report,
+)
 
 CONNECTION: dict[str, object] = {"bootstrap_servers": BOOTSTRAP.split(",")}
 if CA:

@@ -81,7 +81,9 @@ async function transact(library, name) {
       await transaction.commit()
     } catch (error) {
       report('error', name, error)
-      await transaction.abort() // Throws if the error was fatal.
+      await transaction.abort().catch(failure => {
+        throw new Error(`failed to abort after ${error}: ${failure}`)
+      })
       continue
     }
     for (const { partition, value } of pending.splice(0, records.length)) report('progress', name, partition, value)

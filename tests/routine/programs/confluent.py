@@ -1,7 +1,6 @@
 """The applications of confluent-kafka."""
 
 import os
-import ssl
 from functools import partial
 
 from confluent_kafka import Consumer, KafkaException, Producer, ShareConsumer
@@ -107,7 +106,7 @@ def work(name):
 def register(name):
     from confluent_kafka.schema_registry import Schema, SchemaRegistryClient
 
-    security = {"ssl.ca.location": ssl.create_default_context(cafile=CA), "basic.auth.user.info": f"{USER}:{PASSWORD}"} if CA else {}
+    security = {"ssl.ca.location": CA, "basic.auth.user.info": f"{USER}:{PASSWORD}"} if CA else {}
     client = SchemaRegistryClient({"url": os.environ["ROUTINE_REGISTRIES"], **security})
     for value in rounds(1):
         client.register_schema(f"{name}-{value.decode()}-value", Schema('"long"', "AVRO"))

@@ -108,7 +108,8 @@ fn produce(name: &str) -> Outcome {
 }
 
 fn subscribe(name: &str, mut config: ClientConfig) -> KafkaResult<BaseConsumer<Reporter>> {
-    let consumer: BaseConsumer<_> = config.set("group.id", name).create_with_context(Reporter(name.into()))?;
+    let consumer: BaseConsumer<_> =
+        config.set("group.id", name).create_with_context(Reporter(name.into()))?;
     consumer.subscribe(&["input"])?;
     Ok(consumer)
 }
@@ -175,7 +176,8 @@ fn transact(name: &str) -> Outcome {
 }
 
 async fn connect_rskafka(topic: &str, partition: i32) -> Outcome<PartitionClient> {
-    let client = ClientBuilder::new(setting("BOOTSTRAP").split(',').map(Into::into).collect()).build().await?;
+    let client =
+        ClientBuilder::new(setting("BOOTSTRAP").split(',').map(Into::into).collect()).build().await?;
     Ok(client.partition_client(topic, partition, UnknownTopicHandling::Retry).await?)
 }
 
