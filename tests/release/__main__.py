@@ -43,7 +43,9 @@ def seeds(number: int) -> Step:
 
 STEPS = [
     *map(wide, ["kafka", "packages", "containers", "matrix", "upgrade"]),
-    module("routine", "routine"),
+    module("routine-all", "routine"),
+    # For the clients without TLS, which have left the full run by then.
+    module("routine-recreate", "routine restart recreate --client rdkafka --client rskafka"),
     *map(neighbour, ["flink", "spark", "spring", "debezium", "embedded"]),
     *(faults(f"damage-{when}", f"damage --rounds 3 --when {when}") for when in ["stopped", "running", "power-cut"]),
     *(faults(f"damage-{scope}", f"damage --scope {scope}") for scope in ["node", "operator", "remedies"]),

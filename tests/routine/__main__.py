@@ -10,7 +10,7 @@ from .clients import CLIENTS
 from .cluster import RackCluster
 from .judge import Judge
 
-# In the order in which they run. Those in which a known problem can end a client come late.
+# In the order in which they run. `recreate` is last, because many clients do not recover from it.
 OPERATIONS = {
     "steady": operations.steady,
     "maintenance": operations.maintenance,
@@ -20,9 +20,9 @@ OPERATIONS = {
     "decommission": operations.decommission,
     "restart": operations.restart,
     "partitions": operations.partitions,
-    "recreate": operations.recreate,
     "secure": securing.secure,
     "certificates": securing.certificates,
+    "recreate": operations.recreate,
 }
 # These need each other, or leave the cluster as the later ones expect it.
 SEQUENCES = [{"add-broker", "balance", "decommission"}, {"secure", "certificates"}]

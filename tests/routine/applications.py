@@ -78,6 +78,8 @@ class Application:
             self.is_dead = event == "fatal"
 
     def partitions_behind(self, value: int, partitions: int) -> list[int]:
+        if self.is_dead:
+            return []
         if self.role in UNPARTITIONED_ROLES:
             partitions = 1
         elif not self.client.discovers_partitions:

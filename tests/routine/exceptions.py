@@ -25,7 +25,11 @@ KNOWN_PROBLEMS = [
     KnownProblem(r"(kafkajs|kafka-go)\..*", COORDINATOR_MOVES, "rebalanced"),
     KnownProblem(r"kafkajs\.exactly-once", COORDINATOR_MOVES, "fatal .*coordinator"),
     KnownProblem(r"(aiokafka|kafka-python)\.rack", RESTARTS, "stalled when node 2 is back"),
-    KnownProblem(r"kafkajs\.rack", RESTARTS, "stalled when node 2 is"),
+    KnownProblem(r"kafkajs\.rack", (*RESTARTS, "balance", "decommission"), "stalled"),
+    KnownProblem(r"kafka-go\.group", ["partitions"], "stalled when the new partitions count"),
+    KnownProblem(r"(java|confluent-kafka|confluent-js|rdkafka|kafka-go)\.(group|rack|exactly-once)", ["recreate"], "stalled"),
+    KnownProblem(r"(confluent-kafka|confluent-js|rdkafka)\.producer|aiokafka\.exactly-once|franz-go\.(?!registry).*", ["recreate"], "stalled"),
+    KnownProblem(r"kcat\.producer", ["recreate"], "fatal .*Unknown topic"),
 ]
 
 

@@ -29,8 +29,8 @@ class Judge(ExitStack):
 
     def deploy(self, is_secure: bool) -> None:
         """Starts the applications, in place of any that use the other listener."""
-        self.close()
         self._collect()
+        self.close()
         deployment = self.enter_context(Deployment(self.cluster, self.interval_ms, is_secure))
         deployment.start({**FEEDER, **self.clients})
         self.applications = list(deployment.applications.values())
@@ -42,15 +42,14 @@ class Judge(ExitStack):
         value, deadline = int(time.time() * 1000), time.monotonic() + self.stall_s + extra_s
         stall = f"stalled when {state}"
         awaited = [each for each in self.applications if not each.is_stalled and not is_known(each.label, self.operation, stall)]
-        while behind := [each for each in awaited if not each.is_dead and each.partitions_behind(value, self.partitions)]:
-            if time.monotonic() > deadline:
-                break
+        while time.monotonic() < deadline and any(each.partitions_behind(value, self.partitions) for each in awaited):
             time.sleep(0.1)
-        for each in behind:
-            each.observations.problems["stalled", f"when {state}: partitions {each.partitions_behind(value, self.partitions)}"] += 1
-        # A stall has failed the test, so the application is not awaited again until it has recovered.
+        # A stall is reported once, as a failure or as known. The application is awaited again when it has recovered.
         for each in self.applications:
-            each.is_stalled = (each.is_stalled or each in behind) and bool(each.partitions_behind(value, self.partitions))
+            behind = each.partitions_behind(value, self.partitions)
+            if behind and not each.is_stalled:
+                each.observations.problems["stalled", f"when {state}: partitions {behind}"] += 1
+            each.is_stalled = bool(behind)
 
     def watch(self, name: str, operation: Callable[["Judge"], None]) -> None:
         print(f"== {name}", flush=True)

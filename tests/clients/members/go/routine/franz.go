@@ -54,8 +54,10 @@ func franzConsume(name string, options []kgo.Opt) {
 	client := must(kgo.NewClient(options...))
 	for {
 		fetches := client.PollFetches(ctx)
-		succeeded(name, fetches.Err())
 		fetches.EachRecord(func(record *kgo.Record) { progress(name, record.Partition, record.Value) })
+		if !succeeded(name, fetches.Err()) {
+			time.Sleep(interval)
+		}
 	}
 }
 
