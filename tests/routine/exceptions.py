@@ -24,7 +24,9 @@ COORDINATOR_MOVES = (*RESTARTS, "maintenance", "add-broker", "balance", "decommi
 KNOWN_PROBLEMS = [
     KnownProblem(r"(kafkajs|kafka-go)\..*", COORDINATOR_MOVES, "rebalanced"),
     KnownProblem(r"kafkajs\.exactly-once", COORDINATOR_MOVES, "fatal .*coordinator"),
-    KnownProblem(r"(aiokafka|kafka-python)\.rack", RESTARTS, "stalled when node 2 is back"),
+    KnownProblem(r"(confluent-kafka|confluent-js|rdkafka)\.rack", RESTARTS, "rebalanced"),
+    # librdkafka's loops can hang with Kafka too. They have no exception, because a stopping broker stays listed to prevent that.
+    KnownProblem(r"kafka-python\.exactly-once", RESTARTS, r"stalled when node \d is down"),
     KnownProblem(r"kafkajs\.rack", (*RESTARTS, "balance", "decommission"), "stalled"),
     KnownProblem(r"kafka-go\.group", ["partitions"], "stalled when the new partitions count"),
     KnownProblem(r"(java|confluent-kafka|confluent-js|rdkafka|kafka-go)\.(group|rack|exactly-once)", ["recreate"], "stalled"),
