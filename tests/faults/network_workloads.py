@@ -256,7 +256,8 @@ class Transactions(TransactionalLog):
         for partition in self.run.partitions:
             producer.produce(self.topic, f"{number:012d}".encode(), partition=partition)
         send_offsets = partial(producer.send_offsets_to_transaction, [TopicPartition(self.topic, 0, number)], group, 5)
-        # After a disconnect, librdkafka can stay in this call forever, whatever its timeout. The next producer aborts the transaction.
+        # If an unreachable coordinator leaves the metadata, librdkafka can stay in this call forever, also with Kafka.
+        # The next producer aborts the transaction.
         self.retry(partial(call_within, 20, send_offsets))
         if number % 4 == 0:
             producer.flush(5)
