@@ -1,5 +1,7 @@
 //! The client side of SCRAM, with which this node authenticates to another.
 
+use std::sync::{Mutex, PoisonError};
+
 use subtle::ConstantTimeEq as _;
 
 use super::message::{ServerFirst, decode, encode, escape};
@@ -7,6 +9,27 @@ use super::{ITERATIONS_MAX, ITERATIONS_MIN, ScramMechanism};
 
 /// `n,,` in base64: no channel binding.
 const NO_BINDING: &str = "biws";
+
+/// A node opens many connections with one credential after a failover, just when its coordinators need the CPU to load.
+static LAST_SALTED: Mutex<LastSalted> = Mutex::new(LastSalted { inputs: Vec::new(), salted: Vec::new() });
+
+/// The salted password of the latest exchange, which RFC 5802 allows a client to reuse.
+#[derive(Default)]
+struct LastSalted {
+    /// A hash of the password, the salt and the number of iterations.
+    inputs: Vec<u8>,
+    salted: Vec<u8>,
+}
+
+impl LastSalted {
+    fn get(&mut self, mechanism: ScramMechanism, password: &str, salt: &[u8], iterations: i32) -> Vec<u8> {
+        let inputs = mechanism.hmac(password.as_bytes(), &[&iterations.to_be_bytes()[..], salt].concat());
+        if !bool::from(inputs.ct_eq(&self.inputs)) {
+            *self = Self { inputs, salted: mechanism.salt_password(password, salt, iterations) };
+        }
+        self.salted.clone()
+    }
+}
 
 /// The client's state after its first message.
 #[derive(Debug)]
@@ -53,7 +76,7 @@ impl ScramClient {
     }
 
     /// Processes the server's first message and returns the client's final one. Takes one or two milliseconds
-    /// per 4096 iterations.
+    /// per 4096 iterations, unless the previous exchange had the same credential.
     ///
     /// # Errors
     /// The message is malformed, or its nonce or iteration count is unacceptable.
@@ -67,7 +90,12 @@ impl ScramClient {
             return Err(ScramClientError::Iterations(first.iterations));
         }
         let mechanism = self.mechanism;
-        let salted = mechanism.salt_password(password, &first.salt, first.iterations);
+        let salted = LAST_SALTED.lock().unwrap_or_else(PoisonError::into_inner).get(
+            mechanism,
+            password,
+            &first.salt,
+            first.iterations,
+        );
         let client_key = mechanism.hmac(&salted, b"Client Key");
         let without_proof = format!("c={NO_BINDING},r={}", first.nonce);
         let signed = format!("{},{answer},{without_proof}", self.bare);
@@ -107,6 +135,24 @@ mod tests {
         assert_eq!(expected.check(b"v=6rriTRBi23WpRR/wtup+mMhUZUn/dB5nLTJRsjl95G4="), Ok(()));
         assert_eq!(expected.check(b"v=AAAA"), Err(ScramClientError::ServerSignature));
         assert_eq!(expected.check(b"e=other-error"), Err(ScramClientError::Malformed));
+    }
+
+    #[test]
+    fn a_salted_password_is_reused_only_for_the_same_inputs() {
+        use ScramMechanism::{Sha256, Sha512};
+        let mut last = LastSalted::default();
+        for (mechanism, password, salt, iterations) in [
+            (Sha256, "a", b"s", 1),
+            (Sha512, "a", b"s", 1),
+            (Sha512, "b", b"s", 1),
+            (Sha512, "b", b"t", 1),
+            (Sha512, "b", b"t", 2),
+        ] {
+            let expected = mechanism.salt_password(password, salt, iterations);
+            assert_eq!(last.get(mechanism, password, salt, iterations), expected);
+            last.salted = b"reused".to_vec();
+            assert_eq!(last.get(mechanism, password, salt, iterations), b"reused");
+        }
     }
 
     #[test]
