@@ -103,10 +103,11 @@ impl Kafka {
     fn stop(mut self) {
         self.process.take().into_iter().for_each(end);
         let printed = self.printed();
-        // Kafka's controller fails to register with itself until it becomes the leader.
+        // Kafka's controller fails to register with itself until it becomes the leader. On a busy machine, it also reports slow events.
         let is_error = |line: &&str| {
             (line.contains("] ERROR ") || line.contains("] FATAL "))
                 && !line.contains("request RequestHeader(apiKey=CONTROLLER_REGISTRATION")
+                && !line.contains("Exceptionally slow controller event")
         };
         let errors: Vec<&str> = printed.lines().filter(is_error).collect();
         assert!(errors.is_empty(), "{errors:#?}");
