@@ -1,5 +1,6 @@
 """The applications of kafka-python."""
 
+import logging
 from functools import partial
 
 from kafka import ConsumerRebalanceListener, KafkaConsumer, KafkaProducer
@@ -75,4 +76,5 @@ def transact(name):
         records.clear()
 
 
+logging.basicConfig(level=logging.INFO)
 play({"producer": produce, "group": consume, "rack": partial(consume, client_rack=RACK), "exactly-once": transact})
