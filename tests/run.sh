@@ -4,13 +4,14 @@
 #   tests/run.sh [--install] [--skip STEP]... [STEP...]
 #
 # Steps: format clippy tier1 benches lints deny docs manual chart tier2 routine. All of them run unless some are named.
-# The steps of tests/wide.sh run only if they are named: kafka packages containers matrix upgrade codec.
+# The wide steps run only if they are named: kafka packages containers matrix upgrade codec.
 # --install installs missing system packages. Without it they are listed, and whatever needs them is reported as skipped.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
 default_steps=(format clippy tier1 benches lints deny docs manual chart tier2 routine)
-all_steps=("${default_steps[@]}" kafka packages containers matrix upgrade codec)
+wide_steps=(kafka packages containers matrix upgrade codec)
+all_steps=("${default_steps[@]}" "${wide_steps[@]}")
 usage() { echo "usage: tests/run.sh [--install] [--skip STEP]... [STEP...]; steps: ${all_steps[*]}" >&2; exit 2; }
 contains() { [[ " ${*:2} " == *" $1 "* ]]; } # WORD LIST...
 chosen=() excluded=() install=()

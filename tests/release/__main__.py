@@ -18,7 +18,7 @@ SEED_STEPS, SEED_SECONDS = 12, 300
 
 
 def wide(name: str) -> Step:
-    return Step(f"wide-{name}", f"exec tests/wide.sh {name}", rf"^{name} +\d+ s  ok$")
+    return Step(f"wide-{name}", f"exec bash tests/run.sh {name}", rf"^{name} +\d+ s  ok$")
 
 
 def neighbour(name: str) -> Step:

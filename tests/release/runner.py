@@ -12,8 +12,8 @@ import time
 from dataclasses import dataclass
 from pathlib import Path
 
-# Git pathspecs. The wide steps write wide.lock themselves.
-NOT_CODE = [":!*.md", ":!tests/wide.lock"]
+# Git pathspecs.
+NOT_CODE = [":!*.md"]
 PASSED = "passed"
 
 

@@ -36,7 +36,7 @@ class ReleaseCheck(unittest.TestCase):
         for edit in ["true", "echo 2 > main.rs", "touch new.rs", "mv new.rs other.rs", "chmod +x main.rs", "rm main.rs"]:
             self.shell(edit)
             self.assertEqual(self.check(steps), (0, ["a"]), edit)
-            self.shell("echo text | tee -a README.md tests/page.md >> tests/wide.lock; git add .")
+            self.shell("echo text | tee -a README.md >> tests/page.md; git add .")
             self.assertEqual(self.check(steps), (0, []), edit)
 
     def test_an_edit_during_a_step_counts_for_neither_version(self) -> None:
@@ -84,6 +84,6 @@ class ReleaseCheck(unittest.TestCase):
         self.assertEqual(sum(map(int, seconds_by_seed.values())), 3600)
 
     def test_no_wide_step_or_neighbour_is_left_out(self) -> None:
-        for group, script in [("wide", "tests/wide.sh"), ("neighbours", "tests/neighbours/run.sh")]:
-            (names,) = re.findall(r"(?m)^(?:steps|names)=\((.*)\)$", (ROOT / script).read_text())
+        for group, script in [("wide", "tests/run.sh"), ("neighbours", "tests/neighbours/run.sh")]:
+            (names,) = re.findall(r"(?m)^(?:wide_steps|names)=\((.*)\)$", (ROOT / script).read_text())
             self.assertCountEqual([step.name for step in STEPS if step.is_named(group)], [f"{group}-{name}" for name in names.split()])
