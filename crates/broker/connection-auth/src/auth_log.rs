@@ -6,9 +6,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use config::{Listener, SaslConfig};
+use diagnosis::clients::{self, ClientTable, Identity, Occurrence, Resource, truncate};
 use network::counters::traffic::ListenerTraffic;
 use network::tls::{CertificateError, TlsFailure, describe};
 use node::authorization::audit::{AuditTrail, Event, Reason};
+use node::context::client_id_of;
 use parking_lot::Mutex;
 use protocol::ApiKey;
 use protocol::messages::api_versions::ApiVersionsRequest;
@@ -29,6 +31,7 @@ pub struct AuthenticationLog {
     name: String,
     traffic: Option<Arc<ListenerTraffic>>,
     audit: Option<Arc<AuditTrail>>,
+    clients: Arc<ClientTable>,
     last_logged: Mutex<HashMap<Cause, LastLogged>>,
 }
 
@@ -77,18 +80,20 @@ pub(super) struct Client {
     pub(super) peer: SocketAddr,
     /// Client software name and version.
     software: String,
+    client_id: String,
 }
 
 impl Client {
     pub(super) fn new(peer: SocketAddr) -> Self {
-        Self { peer, software: String::new() }
+        Self { peer, software: String::new(), client_id: String::new() }
     }
 
     pub(super) fn with_software(peer: SocketAddr, software: &str) -> Self {
-        Self { peer, software: sanitize(software) }
+        Self { software: sanitize(software), ..Self::new(peer) }
     }
 
-    pub(super) fn set_software(&mut self, request: &ApiVersionsRequest) {
+    pub(super) fn introduce(&mut self, frame: &[u8], request: &ApiVersionsRequest) {
+        self.client_id = truncate(client_id_of(frame)).to_owned();
         let (name, version) = (&request.client_software_name, &request.client_software_version);
         self.software = sanitize(&format!("{name} {version}")).trim().to_owned();
     }
@@ -100,15 +105,21 @@ impl AuthenticationLog {
         listener: Listener,
         traffic: Option<Arc<ListenerTraffic>>,
         audit: Option<Arc<AuditTrail>>,
+        clients: Arc<ClientTable>,
     ) -> Self {
-        Self { name: listener.name.clone(), listener, traffic, audit, last_logged: Mutex::default() }
+        Self { name: listener.name.clone(), listener, traffic, audit, clients, last_logged: Mutex::default() }
     }
 
     /// Returns the log of an HTTP listener that has this listener's users. Its attempts count in the same metrics.
     pub(super) fn renamed(&self, name: &str) -> Self {
         Self {
             name: name.to_owned(),
-            ..Self::new(self.listener.clone(), self.traffic.clone(), self.audit.clone())
+            ..Self::new(
+                self.listener.clone(),
+                self.traffic.clone(),
+                self.audit.clone(),
+                Arc::clone(&self.clients),
+            )
         }
     }
 
@@ -243,6 +254,23 @@ impl AuthenticationLog {
         self.log_limited(cause, &Client::new(peer), "", &description);
     }
 
+    /// Records whether a client's certificate, which is valid for these Unix seconds, is about to expire.
+    pub(super) fn check_expiry(&self, peer: SocketAddr, user: &str, valid: &std::ops::Range<i64>) {
+        // Short-lived certificates are renewed automatically, well before their last tenth.
+        let notice_s = (valid.end.saturating_sub(valid.start) / 10).min(30 * 86_400);
+        let (identity, reason) = (Identity::new(peer.ip(), "", user), clients::Reason::CertificateExpiring);
+        if valid.end - notice_s < node::clock::now().0 / 1_000 {
+            let listener = format!("listener {}", self.name);
+            self.clients.note(
+                &identity,
+                "",
+                Occurrence::new(reason, Resource::Cluster, &listener).with_amount(valid.end),
+            );
+        } else {
+            self.clients.resolve(&identity, reason);
+        }
+    }
+
     pub(super) fn unreadable_certificate(&self, peer: SocketAddr) {
         let description = "connection closed: failed to read the subject of the client's certificate";
         self.log_limited(Cause::UnreadableCertificate, &Client::new(peer), "", description);
@@ -260,8 +288,19 @@ impl AuthenticationLog {
         self.traffic.iter().for_each(|traffic| traffic.count_login(false));
         let kind = if user.is_empty() { "" } else { Principal::USER };
         self.note(client.peer, [kind, user], Err(cause.reason()));
+        // The fix for an unknown user is a command, which must not be truncated.
+        let detail = match cause {
+            Cause::Refused(why) => format!("listener {}: {why}", self.name),
+            _ => format!("listener {}: {description}", self.name),
+        };
+        let failure = Occurrence::new(clients::Reason::AuthenticationFailed, Resource::Cluster, &detail);
+        self.clients.note(
+            &Identity::new(client.peer.ip(), &client.client_id, user),
+            &client.software,
+            failure,
+        );
         let Some(more) = self.is_due(cause, Instant::now()) else { return };
-        let Client { peer, software } = client;
+        let Client { peer, software, .. } = client;
         let listener = &self.name;
         tracing::warn!(%peer, client = software, listener, user, more, "{description}");
     }
@@ -325,7 +364,7 @@ mod tests {
             port: 1,
             protocol: SecurityProtocol::SaslPlaintext,
         };
-        let auth_log = AuthenticationLog::new(listener, None, None);
+        let auth_log = AuthenticationLog::new(listener, None, None, Arc::default());
         let now = Instant::now();
         assert_eq!(auth_log.is_due(Cause::UnauthenticatedRequest, now), Some(0));
         assert_eq!(auth_log.is_due(Cause::UnauthenticatedRequest, now), None);

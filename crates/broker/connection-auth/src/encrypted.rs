@@ -91,7 +91,7 @@ async fn send_plaintext_error(stream: Stream, peer: SocketAddr) -> Client {
 fn refusal(frame: &Bytes, client: &mut Client) -> Option<Bytes> {
     let prefix = RequestPrefix::peek(frame).filter(|prefix| prefix.api_key == ApiKey::ApiVersions.code())?;
     if let Ok(request) = read_request_of::<ApiVersionsRequest>(frame.clone()) {
-        client.set_software(&request);
+        client.introduce(frame, &request);
     }
     let response = ApiVersionsResponse {
         error_code: ErrorCode::SecurityDisabled.code(),
@@ -111,13 +111,14 @@ pub(super) fn principal(
 ) -> Option<Arc<Principal>> {
     let (Stream::Tls(stream), Some(tls)) = (stream, tls) else { return Some(Principal::anonymous()) };
     let Some(certificate) = stream.peer_certificate() else { return Some(Principal::anonymous()) };
-    let Some(Certificate { subject, .. }) = Certificate::parse(&certificate) else {
+    let Some(Certificate { subject, valid, .. }) = Certificate::parse(&certificate) else {
         auth_log.unreadable_certificate(peer);
         return None;
     };
     let user = tls.config().principals.user(&subject);
-    if user.is_none() {
-        auth_log.no_rule(peer, &subject);
+    match &user {
+        Some(user) => auth_log.check_expiry(peer, user, &valid),
+        None => auth_log.no_rule(peer, &subject),
     }
     user.map(|user| Arc::new(Principal::user(&user)))
 }

@@ -341,7 +341,7 @@ impl<S: Identified> Service for SaslService<S> {
             }
             None if api == Some(ApiKey::ApiVersions) => {
                 if let Ok(request) = read_request_of::<ApiVersionsRequest>(frame.clone()) {
-                    client.set_software(&request);
+                    client.introduce(&frame, &request);
                 }
                 // Do not throttle: all unauthenticated clients share one quota.
                 match self.inner.call(frame) {

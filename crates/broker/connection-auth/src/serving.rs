@@ -55,7 +55,12 @@ impl Authenticator {
         let listener: Listener = listener.ok_or_else(|| format!("there is no listener {name}"))?;
         let protocol = listener.protocol;
         let traffic = self.metrics.listener(name).cloned();
-        let auth_log = Arc::new(AuthenticationLog::new(listener, traffic, self.live.audit.clone()));
+        let auth_log = Arc::new(AuthenticationLog::new(
+            listener,
+            traffic,
+            self.live.audit.clone(),
+            Arc::clone(&self.metrics.clients),
+        ));
         let tls = if protocol.has_tls() {
             let tls = Arc::new(run_blocking(|| self.server_tls(name))?);
             self.check_advertised_host(&tls);
@@ -138,8 +143,9 @@ pub fn serve_unauthenticated(
     auth_log: Arc<AuthenticationLog>,
     (socket, peer, slot): (TcpStream, SocketAddr, ConnectionSlot),
     shutdown: CancellationToken,
-    service: impl Identified,
+    mut service: impl Identified,
 ) -> impl Future<Output = ()> {
+    service.identify(&security::Principal::anonymous());
     let served = connection::serve(Stream::Plain(socket), peer, slot, shutdown, service);
     served.map(move |is_tls| {
         if is_tls {

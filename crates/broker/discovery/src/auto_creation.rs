@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use config::keys;
 use controller::NewTopic;
+use diagnosis::clients::{Occurrence, Reason, Resource};
 use model::ErrorCode;
 use node::context::RequestContext;
 use node::internal_topics::schemas_topic;
@@ -35,6 +36,9 @@ pub(crate) async fn create_missing_topics(
     };
     let topics: Vec<NewTopic> = names.iter().map(topic).collect();
     let created = node.controller_channel.create_topics_for(&context.requester(), &topics).await;
+    for (name, _) in names.iter().zip(&created).filter(|(_, result)| result.is_ok()) {
+        context.note_trouble(Occurrence::new(Reason::TopicAutoCreated, Resource::Topic(name), &""));
+    }
     let has_tenants = node.image().tenants().count() > 0;
     let reported = |error| match error {
         ErrorCode::TopicAlreadyExists | ErrorCode::ThrottlingQuotaExceeded => None,

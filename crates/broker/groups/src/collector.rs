@@ -41,6 +41,7 @@ impl Collector for GroupCollector {
         let shares = add_share_positions(node, self.service.share_positions.get(), &mut groups);
         let image = node.image();
         let mut lookups = self.lag.begin(node, &image, &groups, shares, now);
+        self.service.lag_history.latest().iter().for_each(|group| collect_states(group, families));
         let coordinator = node.node_id.to_string();
         for group in &groups {
             families.set(catalog::GROUP_MEMBERS, &[&group.group_id], group.members);
@@ -48,6 +49,21 @@ impl Collector for GroupCollector {
             families.set(catalog::GROUP_INFO, &labels, 1);
             collect_offsets(node, &image, group, &mut lookups, families);
         }
+    }
+}
+
+fn collect_states(group: &diagnosis::progress::Group, families: &mut Families) {
+    let (mut states, mut lost) = (HashMap::<_, usize>::new(), HashMap::<_, i64>::new());
+    for partition in &group.partitions {
+        *states.entry((&*partition.topic, partition.state.name())).or_default() += 1;
+        let sum = lost.entry(&*partition.topic).or_default();
+        *sum = sum.saturating_add(partition.lost);
+    }
+    for ((topic, state), count) in states {
+        families.set(catalog::GROUP_PARTITIONS, &[&group.id, topic, state], count);
+    }
+    for (topic, records) in lost {
+        families.set(catalog::GROUP_LOST, &[&group.id, topic], records);
     }
 }
 
@@ -155,7 +171,7 @@ mod tests {
             state,
             members: 1,
             offsets: offsets.iter().map(|offset| ("t".into(), 0, Offset(*offset))).collect(),
-            own_commits: Vec::new(),
+            ..GroupSnapshot::default()
         };
         let mut families = Families::new(Dialect::Kafka);
         collect_counts(

@@ -78,7 +78,7 @@ pub(crate) fn add_share_positions(
 }
 
 /// Blocks until other brokers have responded, or [`LEADERS_TIMEOUT`] has passed.
-fn wait_for<T>(node: &Node, responses: impl Future<Output = T>) -> Option<T> {
+pub(crate) fn wait_for<T>(node: &Node, responses: impl Future<Output = T>) -> Option<T> {
     let timed = async { tokio::time::timeout(LEADERS_TIMEOUT, responses).await.ok() };
     // A timer must not outlive the runtime.
     Handle::current().block_on(node.shutdown.run_until_cancelled(timed)).flatten()
@@ -129,10 +129,12 @@ fn remote_ends(
     image: &MetadataImage,
     groups: &[GroupSnapshot],
 ) -> Vec<(TopicPartition, Option<Range<Offset>>)> {
-    let offsets = groups.iter().flat_map(|group| &group.offsets);
-    let remote = offsets.filter(|(topic, index, _)| local_replica(node, image, topic, *index).is_none());
-    let wanted: BTreeSet<TopicPartition> = remote
-        .map(|(topic, index, _)| TopicPartition { topic: Arc::clone(topic), partition: *index })
+    let committed = groups.iter().flat_map(|group| &group.offsets).map(|(topic, index, _)| (topic, *index));
+    let assigned = groups.iter().flat_map(|group| &group.owners).flat_map(|owner| &owner.partitions);
+    let wanted: BTreeSet<TopicPartition> = committed
+        .chain(assigned.map(|(topic, index)| (topic, *index)))
+        .filter(|(topic, index)| local_replica(node, image, topic, *index).is_none())
+        .map(|(topic, partition)| TopicPartition { topic: Arc::clone(topic), partition })
         .collect();
     if wanted.is_empty() {
         return Vec::new();
@@ -158,6 +160,31 @@ pub(crate) struct Lookups<'a> {
 }
 
 impl Lookups<'_> {
+    /// Returns a partition's offsets from its start to its high watermark, and whether this broker has a replica.
+    pub(crate) fn log(
+        &self,
+        node: &Node,
+        image: &MetadataImage,
+        id: &TopicPartition,
+    ) -> Option<(Range<Offset>, bool)> {
+        let Some(partition) = local_replica(node, image, &id.topic, id.partition) else {
+            return Some((self.remote_ends.position(id, Offset(0))?.0, false));
+        };
+        let status = partition.status().filter(|status| status.is_end_known)?;
+        Some((status.log_start_offset..status.high_watermark, true))
+    }
+
+    /// Returns whether the last lookup by [`Self::lag`] found nothing but transaction markers.
+    pub(crate) fn has_only_markers(&self, group: &Arc<str>, id: &TopicPartition) -> bool {
+        let measured = self.timestamps.get(&(Arc::clone(group), Arc::clone(&id.topic), id.partition));
+        measured.is_some_and(|measured| matches!(measured.next, NextBatch::OnlyMarkers { .. }))
+    }
+
+    /// Returns the offset of a share group's oldest unfinished record.
+    pub(crate) fn share_start(&self, group: &Arc<str>, id: &TopicPartition) -> Option<Offset> {
+        self.shares.starts.get(&(Arc::clone(group), Arc::clone(&id.topic), id.partition)).copied()
+    }
+
     /// Returns the group's lag in offsets and, if it is known, the age in seconds of its oldest unfinished record. Deleted records do not count.
     pub(crate) fn lag(
         &mut self,

@@ -4,6 +4,7 @@
 //! between them and the protocol.
 
 mod collector;
+mod departures;
 pub mod group_cluster;
 pub mod group_coordinator;
 mod handlers;
@@ -12,6 +13,7 @@ mod lag;
 pub mod lag_sampler;
 mod local_groups;
 mod orphans;
+mod progress;
 pub mod replies;
 mod streams_topics;
 
@@ -58,6 +60,13 @@ impl Groups {
         })
     }
 
+    /// Returns the current states of the partitions of this broker's groups. May block.
+    #[must_use]
+    pub fn progress(&self) -> Arc<[diagnosis::progress::Group]> {
+        self.lag_history.refresh(&self.node, &self.coordinator, self.share_positions.get());
+        self.lag_history.latest()
+    }
+
     /// Includes share groups in the lag metrics and the lag history.
     pub fn measure_share_groups_with(&self, positions: Arc<dyn SharePositions>) {
         self.share_positions.get_or_init(|| positions);
@@ -87,6 +96,7 @@ impl Service for Groups {
                 self.coordinator.retry_loads(&self.node.image());
             }
             if self.node.is_broker() {
+                departures::record(self);
                 self.lag_history.tick(&self.node, &self.coordinator, self.share_positions.get().cloned());
             }
         })

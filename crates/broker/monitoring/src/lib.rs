@@ -10,6 +10,7 @@ mod clients;
 mod cruise_control;
 mod handlers;
 mod panics;
+mod resources;
 mod restored;
 mod sampler;
 mod scrape;
@@ -50,6 +51,11 @@ impl Monitoring {
             services: Arc::clone(services),
         })
     }
+
+    #[must_use]
+    pub fn resources(&self) -> diagnosis::resources::Resources {
+        self.history.resources.report(&self.node)
+    }
 }
 
 impl Service for Monitoring {
@@ -81,6 +87,7 @@ impl Service for Monitoring {
     }
 
     fn tick(&self, _: Tick) -> BoxFuture<'_, ()> {
+        self.node.metrics.clients.advance(self.history.uptime_s());
         if self.node.is_broker() {
             self.history.tick(&self.node);
         }

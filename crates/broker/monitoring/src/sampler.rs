@@ -17,6 +17,8 @@ use replication::{LogSize, Topic};
 use supervisor::Task;
 use timebase::Now;
 
+use crate::resources::ResourceWatch;
+
 /// A topic without traffic is measured once in this many samples, because retention and compaction still shrink it.
 const QUIET_SIZE_SAMPLES: u32 = 6;
 
@@ -27,6 +29,8 @@ pub struct Sampler {
     /// Held while a sample is taken, which may wait for a disk. Locked before `recorder`.
     previous: Mutex<Sample>,
     recorder: Mutex<Recorder>,
+    pub(crate) resources: ResourceWatch,
+    started: timebase::Monotonic,
 }
 
 /// The counters at one moment.
@@ -56,6 +60,8 @@ impl Sampler {
             timer: SlotTimer::new(FINE_STEP_MS, time.wall),
             previous: Mutex::new(Sample { time, ..Sample::default() }),
             recorder: Mutex::default(),
+            resources: ResourceWatch::default(),
+            started: time.monotonic,
         })
     }
 
@@ -79,6 +85,15 @@ impl Sampler {
         let interval = current.since(&previous);
         *previous = current;
         self.recorder.lock().record(&interval);
+        self.resources.sample(
+            node,
+            self.uptime_s().into(),
+            interval.topics.iter().map(|topic| topic.disk_bytes).sum(),
+        );
+    }
+
+    pub(crate) fn uptime_s(&self) -> u32 {
+        u32::try_from(clock::monotonic().ms_since(self.started) / 1_000).unwrap_or_default()
     }
 }
 

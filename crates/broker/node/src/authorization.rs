@@ -18,6 +18,7 @@ use model::Millis;
 use security::acl::{AccessRequest, AclIndex, Authorizer, Decision, Operation, ResourceType};
 
 use denials::Denials;
+pub(crate) use denials::needed_operations;
 pub use table::{OnDenial, Permission, operation_on, permissions};
 
 /// The authorizer of this node.

@@ -50,6 +50,11 @@ impl<'a> CallerAccess<'a> {
         Self { node, caller, api, host: OnceCell::new() }
     }
 
+    #[must_use]
+    pub fn user(&self) -> &str {
+        &self.caller.principal.name
+    }
+
     /// Returns whether the operation is allowed. Logs a denial, and audits the decision.
     #[must_use]
     pub fn allows(&self, operation: Operation, resource: (ResourceType, &str)) -> bool {

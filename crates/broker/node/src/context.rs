@@ -4,6 +4,7 @@ mod origin;
 mod permissions;
 mod resources;
 mod service_context;
+mod troubles;
 mod usage;
 
 use std::future::Future;
@@ -11,6 +12,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use diagnosis::clients::Resource;
 use model::clamp;
 use network::api_id::ApiId;
 use network::connection::Reply;
@@ -27,8 +29,7 @@ use crate::authorization::audit::AuditTrail;
 use crate::controller_channel::Requester;
 use crate::node::Node;
 
-pub use origin::Origin;
-pub use origin::java_host;
+pub use origin::{Origin, client_id_of, java_host};
 pub use permissions::denial;
 pub use resources::{Resources, Scheduler};
 pub use service_context::ServiceContext;
@@ -63,6 +64,8 @@ pub struct RequestContext {
     /// `None` if no quota applies to the request.
     pub usage: Option<Arc<Usage>>,
     pub resources: Arc<Resources>,
+    /// The group or transactional id under which the response's errors count as the client's troubles. Set by the handler.
+    pub subject: Option<Resource<Str>>,
 }
 
 /// Drives a reply to completion and returns its response.
@@ -232,7 +235,12 @@ impl RequestContext {
     /// Counts the error codes of a response that is not encoded. [`Self::encode`] counts them itself.
     pub fn count_errors(&self, response: &impl Message) {
         let requests = &self.node.metrics.requests;
-        response.visit_error_codes(&mut |code| requests.error(self.stamp.kind, code));
+        response.visit_error_codes(&mut |code| {
+            requests.error(self.stamp.kind, code);
+            if code != 0 {
+                self.note_error(model::ErrorCode::from_code(code));
+            }
+        });
     }
 }
 

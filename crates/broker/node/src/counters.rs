@@ -10,6 +10,7 @@ pub mod waiting;
 
 use std::sync::Arc;
 
+use diagnosis::clients::ClientTable;
 use flushes::FlushTimes;
 use network::counters::histogram::Histogram;
 use network::counters::requests::RequestMetrics;
@@ -33,6 +34,7 @@ pub struct NodeCounters {
     pub retention: RetentionCounters,
     pub unknown_partitions: UnknownPartitions,
     pub software: ClientSoftware,
+    pub clients: Arc<ClientTable>,
 }
 
 /// Counts requests for partitions that this broker does not host, which have no counters of their own.
@@ -54,6 +56,7 @@ impl NodeCounters {
             retention: RetentionCounters::default(),
             unknown_partitions: UnknownPartitions::default(),
             software: ClientSoftware::default(),
+            clients: Arc::default(),
         }
     }
 

@@ -3,6 +3,7 @@
 //! Each section authorizes its caller, as the table of permissions lists. Those of `read_section` run on a blocking
 //! thread, so they may read files.
 
+mod applications;
 mod charts;
 
 use std::sync::{Arc, OnceLock};
@@ -88,6 +89,11 @@ fn read_section(
     match request.section.as_str() {
         chart_history::SECTION => charts::traffic(&sources.node, &sources.monitoring, request, access),
         chart_history::LAG_SECTION => charts::lag(&sources.groups, request, access),
+        diagnosis::clients::SECTION => charts::json(&applications::clients(&sources.node, request, access)),
+        diagnosis::progress::SECTION => {
+            charts::json(&applications::progress(&sources.groups, request, access))
+        }
+        diagnosis::resources::SECTION => charts::json(&applications::resources(&sources.monitoring, access)),
         // These name every topic, group and user, so they are for administrators only.
         "metrics" => {
             require(access, Operation::Alter, (ResourceType::Cluster, CLUSTER_NAME))?;

@@ -17,6 +17,7 @@ use std::sync::{Arc, Weak};
 use bytes::Bytes;
 use config::keys;
 use connection_auth::Identified;
+use diagnosis::clients::{Identity, Occurrence, Reason, Resource};
 use network::compute::{Lane, Tenant};
 use network::connection::{Reply, Service};
 use network::counters::requests::{RequestKind, RequestStamp};
@@ -28,7 +29,7 @@ use node::Node;
 use node::api::{ApiId, ApiSpec};
 use node::authorization::Authorization;
 use node::authorization::audit::AuditTrail;
-use node::context::{Origin, RequestContext, Resources, Scheduler, Usage, settle};
+use node::context::{Origin, RequestContext, Resources, Scheduler, Usage, client_id_of, settle};
 use node::controller_channel::{Caller, InProcessHandler};
 use protocol::{ApiKey, Decoder, RequestPrefix};
 use security::Principal;
@@ -63,6 +64,8 @@ pub(crate) struct ClientService {
     frame_len_max: usize,
     /// The authenticated principal.
     principal: Arc<Principal>,
+    /// False until the listener has determined `principal`.
+    is_identified: bool,
     /// `None` if requests need no authorization.
     authorization: Option<Arc<Authorization>>,
     audit: Option<Arc<AuditTrail>>,
@@ -93,6 +96,7 @@ impl ClientService {
             connection: NEXT_CONNECTION.fetch_add(1, Ordering::Relaxed),
             tenant: Tenant::new(&broker.node.compute, account),
             principal: Principal::anonymous(),
+            is_identified: false,
             authorization: broker.node.authorization.clone(),
             audit: broker.node.live.audit.clone(),
             broker,
@@ -140,6 +144,15 @@ impl ClientService {
             }
         }
         Some(Bytes::from(bytes).slice(FRAME_SIZE_LEN..))
+    }
+
+    /// Enters the connection in the table of clients, unless that is already decided.
+    fn register(&self, client_id: &str) {
+        let node = &self.broker.node;
+        let connect =
+            || node.metrics.clients.connect(Identity::new(self.peer, client_id, &self.principal.name));
+        self.origin.client.get_or_init(|| (!self.on_controller).then(connect));
+        self.origin.report_software();
     }
 
     /// Starts a request: on this thread if it is cheap, otherwise in the compute pool.
@@ -204,7 +217,11 @@ impl ClientService {
         let served = &api.versions;
         // The header of an unsupported version may have a different format, too.
         if !served.contains(&api_version) && api_key != ApiKey::ApiVersions {
-            return Err(format!("{} version {api_version} is not supported", api_key.name()));
+            let error = format!("{} version {api_version} is not supported", api_key.name());
+            if let Some(client) = self.origin.client() {
+                client.note(Occurrence::new(Reason::UnsupportedVersion, Resource::Cluster, &error));
+            }
+            return Err(error);
         }
         let frame_len = frame.len();
         let mut input = Decoder::new(frame);
@@ -234,6 +251,7 @@ impl ClientService {
             connection: self.connection,
             usage: quotas.and_then(|quotas| Usage::of(quotas, api_key, frame_len, received)),
             resources: Resources::new(&self.tenant),
+            subject: None,
         };
         Ok((api, context, input))
     }
@@ -307,6 +325,7 @@ impl InProcessHandler for InProcess {
 impl Identified for ClientService {
     fn identify(&mut self, principal: &Arc<Principal>) {
         self.principal = Arc::clone(principal);
+        self.is_identified = true;
     }
 
     fn introduced_address(&self) -> Option<IpAddr> {
@@ -329,7 +348,16 @@ impl Service for ClientService {
         if let Some(address) = self.introduction.address().filter(|address| *address != self.peer) {
             (self.peer, self.origin) = (address, Origin::new((address, self.origin.port).into()));
         }
-        self.start(frame).unwrap_or_else(Reply::Close)
+        if !self.is_identified || self.origin.client.get().is_some() {
+            return self.start(frame).unwrap_or_else(Reply::Close);
+        }
+        // Another node says what it is in ApiVersions, whose handler keeps it out of the table.
+        if RequestPrefix::peek(&frame).is_some_and(|prefix| prefix.api_key != ApiKey::ApiVersions.code()) {
+            self.register(client_id_of(&frame));
+        }
+        let reply = self.start(frame.clone()).unwrap_or_else(Reply::Close);
+        self.register(client_id_of(&frame));
+        reply
     }
 
     fn answered(&mut self, stamp: Option<&RequestStamp>, len: usize) {

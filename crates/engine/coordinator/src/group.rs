@@ -37,11 +37,11 @@ use classic::{step, tag};
 pub use cluster::{Cluster, ConsumerGroupConfig, GroupConfigs, ShareGroupConfig, StreamsGroupConfig};
 pub use config::{GroupConfig, MigrationPolicy};
 pub use group_shard::GroupShard;
-pub use rebalances::Rebalances;
+pub use rebalances::{Departure, Rebalances};
 pub use request::{
     ClientContext, CommitOffsets, DeleteStates, FetchOffsets, FetchedOffset, GroupRequest, GroupResponse,
-    GroupSnapshot, InitializeStates, InternalTopic, Membership, OffsetToCommit, Reclaim, ShareHeartbeat,
-    ShareStatesRequest, ShareStatesResponse, Snapshot, StateToInitialize, StreamsHeartbeat,
+    GroupSnapshot, InitializeStates, InternalTopic, Membership, OffsetToCommit, Owner, Reclaim,
+    ShareHeartbeat, ShareStatesRequest, ShareStatesResponse, Snapshot, StateToInitialize, StreamsHeartbeat,
 };
 pub use visible_topics::VisibleTopics;
 

@@ -207,6 +207,19 @@ impl ConnectionRegistry {
         limits.connections_per_ip_max == 0 || limits.per_ip_overrides.values().any(|limit| *limit == 0)
     }
 
+    /// Returns the limit that is closest to being reached: the connections that count towards it, its value, and how to raise it.
+    pub fn tightest_limit(&self) -> (usize, usize, &'static str) {
+        let (limits, inner) = (self.limits.load(), self.inner.lock());
+        let listeners = inner.per_listener.iter().filter_map(|(name, used)| {
+            Some((*used, *limits.per_listener_max.get(&**name)?, Limit::Listener.remedy()))
+        });
+        let others = [
+            (inner.counted, limits.connections_max, Limit::Broker.remedy()),
+            (inner.entries.len(), limits.sockets_max, Limit::Descriptors.remedy()),
+        ];
+        listeners.chain(others).max_by_key(|(used, limit, _)| used * 100 / limit.max(&1)).unwrap_or_default()
+    }
+
     pub fn len(&self) -> usize {
         self.inner.lock().entries.len()
     }

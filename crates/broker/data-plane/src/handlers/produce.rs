@@ -25,6 +25,7 @@ mod errors;
 mod mirrored;
 mod ordering;
 mod schemas;
+mod troubles;
 mod validation;
 mod verification;
 
@@ -32,6 +33,7 @@ use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::time::Duration;
 
+use diagnosis::clients::{Resource, truncate};
 use model::{ErrorCode, Uuid, clamp};
 use network::compute::{JobOptions, Lane};
 use network::connection::Reply;
@@ -62,8 +64,11 @@ const FREE_BYTES_MAX: usize = 8 << 10;
 /// A response with more entries than this is built in the compute pool.
 const INLINE_ENTRIES_MAX: usize = 2000;
 
-pub(super) fn handle(context: Context, input: Decoder) -> protocol::wire::Result<Reply> {
+pub(super) fn handle(mut context: Context, input: Decoder) -> protocol::wire::Result<Reply> {
     let request: ProduceRequest = context.decode(input)?;
+    // Copied, so that the frame can be freed before the response.
+    context.request.subject =
+        request.transactional_id.as_deref().map(|id| Resource::TransactionalId(truncate(id).into()));
     if let Err(error) = check_request(&context, &request) {
         return Ok(start(context, request, Refusals { request: Some(error), ..Refusals::default() }));
     }

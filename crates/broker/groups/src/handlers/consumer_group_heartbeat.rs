@@ -8,6 +8,7 @@ use std::ops::RangeInclusive;
 
 use config::keys;
 use coordinator::group::{GroupRequest, GroupResponse};
+use diagnosis::clients::Resource;
 use metadata::GROUP_VERSION;
 use model::ErrorCode;
 use network::connection::Reply;
@@ -22,8 +23,9 @@ use crate::replies::{self, Outcome};
 pub(super) const VERSIONS: RangeInclusive<i16> = 0..=1;
 const MEMBERS_CHOOSE_IDS_SINCE: i16 = 1;
 
-pub(super) fn handle(context: Context, input: Decoder) -> protocol::wire::Result<Reply> {
+pub(super) fn handle(mut context: Context, input: Decoder) -> protocol::wire::Result<Reply> {
     let request: ConsumerGroupHeartbeatRequest = context.decode(input)?;
+    context.request.subject = Some(Resource::Group(request.group_id.clone()));
     if !is_served(&context) {
         return Ok(context.reply(&failed(ErrorCode::UnsupportedVersion)));
     }

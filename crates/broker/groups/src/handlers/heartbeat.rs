@@ -5,6 +5,7 @@
 use std::ops::RangeInclusive;
 
 use coordinator::group::{GroupRequest, GroupResponse, Membership};
+use diagnosis::clients::Resource;
 use model::ErrorCode;
 use network::connection::Reply;
 use protocol::Decoder;
@@ -15,8 +16,9 @@ use crate::replies::{self, Outcome};
 
 pub(super) const VERSIONS: RangeInclusive<i16> = 0..=4;
 
-pub(super) fn handle(context: Context, input: Decoder) -> protocol::wire::Result<Reply> {
+pub(super) fn handle(mut context: Context, input: Decoder) -> protocol::wire::Result<Reply> {
     let request: HeartbeatRequest = context.decode(input)?;
+    context.request.subject = Some(Resource::Group(request.group_id.clone()));
     if request.group_id.is_empty() {
         return Ok(context.reply(&respond(Err(ErrorCode::InvalidGroupId))));
     }

@@ -10,6 +10,7 @@
 use std::ops::RangeInclusive;
 
 use coordinator::group::{GroupRequest, GroupResponse};
+use diagnosis::clients::Resource;
 use model::ErrorCode;
 use network::connection::Reply;
 use protocol::messages::join_group::{JoinGroupRequest, JoinGroupResponse};
@@ -24,8 +25,9 @@ const KNOWN_MEMBER_ID_SINCE: i16 = 4;
 const NULL_PROTOCOL_SINCE: i16 = 7;
 const SKIP_ASSIGNMENT_SINCE: i16 = 9;
 
-pub(super) fn handle(context: Context, input: Decoder) -> protocol::wire::Result<Reply> {
+pub(super) fn handle(mut context: Context, input: Decoder) -> protocol::wire::Result<Reply> {
     let mut request: JoinGroupRequest = context.decode(input)?;
+    context.request.subject = Some(Resource::Group(request.group_id.clone()));
     let version = context.api_version;
     if version < REBALANCE_TIMEOUT_SINCE {
         request.rebalance_timeout_ms = request.session_timeout_ms;

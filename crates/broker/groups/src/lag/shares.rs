@@ -102,7 +102,7 @@ mod tests {
             state: "Empty",
             members: 0,
             offsets: Vec::new(),
-            own_commits: Vec::new(),
+            ..GroupSnapshot::default()
         });
         let progress = RefCell::default();
         read(&Source, &mut groups, &progress).now_or_never();

@@ -15,6 +15,10 @@ metrics! {
     UNDER_MIN_ISR = Gauge "kafka_server_replicamanager_underminisrpartitioncount" [];
     /// Partitions that this broker leads with exactly min.insync.replicas in-sync replicas.
     AT_MIN_ISR = Gauge "kafka_server_replicamanager_atminisrpartitioncount" [];
+    /// Producer ids that the open logs remember, summed over the partitions.
+    PRODUCER_IDS = Gauge "kafka_server_replicamanager_produceridcount" [];
+    /// Led partitions whose oldest open transaction has been silent for five minutes longer than transaction.max.timeout.ms.
+    LATE_TRANSACTIONS = Gauge "kafka_server_replicamanager_partitionswithlatetransactionscount" [];
     /// Replicas of this broker in log directories that are offline.
     OFFLINE_REPLICAS = Gauge "kafka_server_replicamanager_offlinereplicacount" [];
     /// Partitions that this broker leads and that are being moved to other brokers.

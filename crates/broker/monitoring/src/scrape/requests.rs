@@ -113,6 +113,9 @@ fn collect_connections(node: &Node, memory: &mut ScrapeState, now: Monotonic, fa
         let labels = [&*named.name, &*named.version, &*named.listener];
         families.set(catalog::CONNECTIONS_BY_SOFTWARE, &labels, named.connections());
     }
+    for (reason, total) in node.metrics.clients.totals() {
+        families.set(catalog::CLIENT_TROUBLES, &[reason.name()], total);
+    }
     for tls in &*node.live.listener_tls.lock() {
         if let Some(certificate) = tls.certificate() {
             families.set(catalog::CERTIFICATE_ENDS, &[&*tls.config().listener], certificate.valid.end);

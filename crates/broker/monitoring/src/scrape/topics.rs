@@ -20,6 +20,7 @@ use super::{ScrapeState, jmx};
 pub(super) fn collect(node: &Node, memory: &mut ScrapeState, now: Monotonic, families: &mut Families) {
     collect_traffic(node, memory, now, families);
     collect_retention(node, families);
+    collect_producers(node, families);
     let image = node.image();
     let dynamic = image.dynamic_broker_configs(node.node_id);
     let mut sums = Sums::default();
@@ -69,6 +70,26 @@ pub(super) fn collect(node: &Node, memory: &mut ScrapeState, now: Monotonic, fam
     }
     memory.closed_sizes = still_closed;
     sums.report(node.node_id, families);
+}
+
+fn collect_producers(node: &Node, families: &mut Families) {
+    /// Kafka allows a coordinator the same time to abort a transaction.
+    const GRACE_MS: i64 = 5 * 60_000;
+    let late_before =
+        node::clock::now().0 - i64::from(node.config.get_int(keys::TRANSACTION_MAX_TIMEOUT_MS)) - GRACE_MS;
+    let (mut producers, mut late) = (0, 0);
+    for topic in node.replicas.topics() {
+        for partition in topic.partitions().iter() {
+            let Some((count, written)) = partition.producer_status() else { continue };
+            producers += count;
+            late += usize::from(
+                written.is_some_and(|time| time.0 < late_before)
+                    && partition.leader().0 == Some(node.node_id),
+            );
+        }
+    }
+    families.set(catalog::PRODUCER_IDS, &[], producers);
+    families.set(catalog::LATE_TRANSACTIONS, &[], late);
 }
 
 fn collect_retention(node: &Node, families: &mut Families) {

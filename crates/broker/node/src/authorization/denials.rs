@@ -53,11 +53,14 @@ impl Denials {
         };
         if self.is_first(&kind, now) {
             let Kind { principal, host, operation, resource_type, resource_name } = kind;
-            let remedy = question.remedy(rule);
+            let (needed, other) = needed_operations(question, api);
+            let remedy = AccessRequest { operation: needed, ..*question }.remedy(rule);
+            let has_choice = other.is_some() && !matches!(rule, Rule::Acl(_));
+            let choice = if has_choice { " (with Read in place of Write for a consumer)" } else { "" };
             tracing::warn!(
                 principal, host, %operation, resource = %format_args!("{resource_type}:{resource_name}"), api,
                 rule = %describe(rule),
-                "authorization denied; to allow it, run kafka-acls.sh {remedy}"
+                "authorization denied; to allow it{choice}, run kafka-acls.sh {remedy}"
             );
         }
     }
@@ -100,6 +103,17 @@ impl Denials {
         due.iter().for_each(|(kind, _)| logged.shares.release(&kind.principal));
         let others = if due.is_empty() { 0 } else { std::mem::take(&mut logged.others) };
         (due.into_iter().filter(|(_, again)| *again > 0).collect(), others)
+    }
+}
+
+/// Returns the operation that a denied client needs, and an alternative. Applications look a resource up before they use it, so a grant of
+/// Describe would only lead to the next denial. Read and Write both imply Describe.
+pub(crate) fn needed_operations(question: &AccessRequest<'_>, api: &str) -> (Operation, Option<Operation>) {
+    match (api, question.operation, question.resource_type) {
+        ("Metadata", Operation::Describe, ResourceType::Topic) => (Operation::Write, Some(Operation::Read)),
+        ("FindCoordinator", Operation::Describe, ResourceType::Group) => (Operation::Read, None),
+        ("FindCoordinator", Operation::Describe, ResourceType::TransactionalId) => (Operation::Write, None),
+        _ => (question.operation, None),
     }
 }
 

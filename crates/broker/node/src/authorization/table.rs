@@ -65,9 +65,10 @@ const SCHEMA_REGISTRY_PERMISSIONS: &[Permission] = &[
 const DIAGNOSTICS_PERMISSIONS: &[Permission] = &[
     permission(Operation::Alter, ResourceType::Cluster, Refused).when("for a node's metrics and log"),
     permission(Operation::ClusterAction, ResourceType::Cluster, Refused).when("for a console session"),
-    permission(Operation::Describe, ResourceType::Cluster, Refused).when("for a broker's history"),
+    permission(Operation::Describe, ResourceType::Cluster, Refused)
+        .when("for a broker's history and other users' clients"),
     permission(Operation::Describe, ResourceType::Topic, Other).when("for a topic's history"),
-    permission(Operation::Describe, ResourceType::Group, Hidden).when("for lag history"),
+    permission(Operation::Describe, ResourceType::Group, Hidden).when("for lag history and states"),
     permission(Operation::Describe, ResourceType::Topic, Hidden),
 ];
 

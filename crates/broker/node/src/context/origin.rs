@@ -3,6 +3,8 @@
 use std::net::{IpAddr, SocketAddr};
 use std::sync::{Arc, OnceLock};
 
+use diagnosis::clients::Connection;
+
 use crate::counters::software::Software;
 
 /// The remote end of a connection.
@@ -15,12 +17,32 @@ pub struct Origin {
     pub port: u16,
     /// The client software name and version, once the client has sent them.
     pub software: OnceLock<Software>,
+    /// The connection's place in the table of clients, under the id of its first authenticated request. `None` for another node.
+    pub client: OnceLock<Option<Connection>>,
 }
 
 impl Origin {
     #[must_use]
     pub fn new(peer: SocketAddr) -> Arc<Self> {
-        Arc::new(Self { ip: peer.ip(), host: java_host(peer), port: peer.port(), software: OnceLock::new() })
+        Arc::new(Self {
+            ip: peer.ip(),
+            host: java_host(peer),
+            port: peer.port(),
+            software: OnceLock::new(),
+            client: OnceLock::new(),
+        })
+    }
+
+    #[must_use]
+    pub fn client(&self) -> Option<&Connection> {
+        self.client.get()?.as_ref()
+    }
+
+    /// Copies the software's name to the table of clients, once both are known.
+    pub fn report_software(&self) {
+        if let Some((client, software)) = self.client().zip(self.software.get()) {
+            client.set_software(&format!("{} {}", software.name, software.version));
+        }
     }
 
     /// Returns the address without the leading slash.
@@ -39,6 +61,16 @@ pub fn java_host(peer: SocketAddr) -> Arc<str> {
             format!("/{}", groups.join(":")).into()
         }
     }
+}
+
+/// Returns the client id of a request, which every version of the header has in the same place. It is empty if it cannot be read.
+#[must_use]
+pub fn client_id_of(frame: &[u8]) -> &str {
+    let read = || {
+        let (length, rest) = frame.get(8..)?.split_first_chunk()?;
+        str::from_utf8(rest.get(..usize::try_from(i16::from_be_bytes(*length)).ok()?)?).ok()
+    };
+    read().unwrap_or_default()
 }
 
 #[cfg(test)]

@@ -45,7 +45,12 @@ impl RequestContext {
         }
         let question = self.question(operation, resource_type, name);
         let decide = |authorization: &Arc<Authorization>| {
-            authorization.decide(self.node.image().acls(), &question, self.api_key.name(), clock::now())
+            let decision =
+                authorization.decide(self.node.image().acls(), &question, self.api_key.name(), clock::now());
+            if !decision.is_allowed {
+                self.note_denial(&question, &decision.rule);
+            }
+            decision
         };
         let (is_allowed, reason) = match self.authorization.as_ref().map(decide) {
             Some(decision) => (decision.is_allowed, Reason::Rule(decision.rule)),

@@ -9,6 +9,7 @@ use std::sync::{Arc, OnceLock};
 use std::task::{Context, Poll};
 use std::time::Duration;
 
+use diagnosis::clients::{Occurrence, Reason, Resource};
 use network::api_id::ApiId;
 use network::compute::Job;
 use network::connection::Reply;
@@ -210,6 +211,10 @@ impl RequestContext {
         let (kind, wait) = if wait > for_work { (kind, wait) } else { (QuotaKind::Request, for_work) };
         if !wait.is_zero() {
             self.node.live.client_quotas.throttled(kind, self.client(), wait);
+            self.note_trouble(
+                Occurrence::new(Reason::Throttled, Resource::Cluster, &kind.key())
+                    .with_amount(wait.as_millis()),
+            );
         }
         wait
     }

@@ -57,8 +57,8 @@ pub(super) fn lag(
     json(&report)
 }
 
-fn json(report: &impl Serialize) -> Result<Vec<u8>, ApiError> {
+pub(super) fn json(report: &impl Serialize) -> Result<Vec<u8>, ApiError> {
     serde_json::to_vec(report).map_err(|error| {
-        ApiError::new(ErrorCode::UnknownServerError, format!("failed to encode the history: {error}"))
+        ApiError::new(ErrorCode::UnknownServerError, format!("failed to encode the section: {error}"))
     })
 }

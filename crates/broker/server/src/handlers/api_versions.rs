@@ -54,6 +54,9 @@ fn respond(context: &Context, request: &ApiVersionsRequest) -> ApiVersionsRespon
     let image = context.node.image();
     let here = (&**image.cluster_id(), context.node.node_id.0);
     let is_node = *request.client_software_name == *NODE_SOFTWARE_NAME;
+    if is_node {
+        context.origin.client.get_or_init(|| None);
+    }
     let is_checked = is_node || !context.on_controller;
     if let Err(error) = check(request, context.api_version, is_checked.then_some(here)) {
         return ApiVersionsResponse { error_code: error.code(), ..Default::default() };
@@ -63,6 +66,7 @@ fn respond(context: &Context, request: &ApiVersionsRequest) -> ApiVersionsRespon
         let software = &context.node.metrics.software;
         // A connection keeps the first name that it sends.
         context.origin.software.get_or_init(|| software.enter(&context.listener_name, name, version));
+        context.origin.report_software();
     }
     let telemetry = &context.service.telemetry;
     let has_telemetry =

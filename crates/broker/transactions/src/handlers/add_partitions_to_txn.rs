@@ -10,6 +10,7 @@ use std::ops::RangeInclusive;
 use std::sync::Arc;
 
 use coordinator::txn::{TransactionVersion, TxnRequest, TxnResponse};
+use diagnosis::clients::Resource;
 use futures_util::future::join_all;
 use metadata::MetadataImage;
 use model::{ErrorCode, ProducerEpoch, ProducerId, TopicPartition, clamp};
@@ -32,8 +33,9 @@ const PRODUCER_FENCED_SINCE: i16 = 2;
 const MANY_SINCE: i16 = 4;
 const EPOCH_BUMP_SINCE: i16 = 5;
 
-pub(super) fn handle(context: Context, input: Decoder) -> protocol::wire::Result<Reply> {
+pub(super) fn handle(mut context: Context, input: Decoder) -> protocol::wire::Result<Reply> {
     let request: AddPartitionsToTxnRequest = context.decode(input)?;
+    context.request.subject = Some(Resource::TransactionalId(request.v3_and_below_transactional_id.clone()));
     let (version, client) = (context.api_version, context.clone());
     Ok(context.reply_later(async move {
         if version >= MANY_SINCE {

@@ -47,6 +47,7 @@ pub(super) fn handle(context: Context, input: Decoder) -> protocol::wire::Result
 fn idempotent(context: Context) -> Reply {
     let granted = |producer_id| granted((ProducerId(producer_id), ProducerEpoch(0)));
     if let Some(producer_id) = context.service.producer_ids.next_or_wanted() {
+        context.origin.client().inspect(|client| client.created_producer());
         return context.reply(&granted(producer_id));
     }
     let service = Arc::clone(&context.service);

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use coordinator::runtime::Submitted;
 use coordinator::txn::{TxnRequest, TxnResponse};
+use diagnosis::clients::Resource;
 use model::ErrorCode;
 use network::connection::Reply;
 use protocol::{Message, Str};
@@ -17,11 +18,12 @@ pub(super) type Outcome = Result<TxnResponse, ErrorCode>;
 
 /// Replies once the transactional id's coordinator has responded.
 pub(super) fn answer<S: Message>(
-    context: Context,
+    mut context: Context,
     transactional_id: Str,
     request: TxnRequest,
     respond: impl FnOnce(Outcome) -> S + Send + 'static,
 ) -> Reply {
+    context.request.subject = Some(Resource::TransactionalId(transactional_id.clone()));
     let submitted = context.service.coordinator.submit(&transactional_id, request.clone());
     match submitted {
         Submitted::Done(outcome) if !is_out_of_ids(&outcome) => context.reply(&respond(outcome)),

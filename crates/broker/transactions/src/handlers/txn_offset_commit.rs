@@ -14,6 +14,7 @@ use std::sync::Arc;
 
 use coordinator::WriteError;
 use coordinator::group::{CommitOffsets, GroupRequest, GroupResponse, Membership, OffsetToCommit};
+use diagnosis::clients::Resource;
 use groups::replies::{self, Outcome};
 use indexmap::IndexMap;
 use model::{Attributes, BatchHeader, ErrorCode, LeaderEpoch, Offset, ProducerEpoch, ProducerId, Uuid};
@@ -39,8 +40,9 @@ const IMPLICIT_ADD_SINCE: i16 = 5;
 const UNKNOWN_GROUP_SINCE: i16 = 6;
 const TOPIC_IDS_SINCE: i16 = 6;
 
-pub(super) fn handle(context: Context, input: Decoder) -> protocol::wire::Result<Reply> {
+pub(super) fn handle(mut context: Context, input: Decoder) -> protocol::wire::Result<Reply> {
     let request: TxnOffsetCommitRequest = context.decode(input)?;
+    context.request.subject = Some(Resource::TransactionalId(request.transactional_id.clone()));
     let image = context.node.image();
     let mut answers = ResponseBuilder::default();
     let mut partitions = Vec::new();

@@ -3,6 +3,7 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
+use super::rebalances::{Departure, Rebalances};
 use crate::events::{TARGET, shorten};
 
 /// The reason for a rebalance.
@@ -123,7 +124,22 @@ impl GroupLog<'_> {
         );
     }
 
-    pub(super) fn member_evicted(self, member: &Identity, eviction: Eviction) {
+    /// Queues the departure for the table of clients, and logs it if it is an eviction.
+    pub(super) fn member_departs(
+        self,
+        rebalances: &Rebalances,
+        member: &Identity,
+        eviction: Option<Eviction>,
+    ) {
+        rebalances.note_departure(Departure {
+            group_id: self.group_id.into(),
+            client_id: Arc::clone(&member.client_id),
+            client_host: Arc::clone(&member.client_host),
+            eviction: eviction.map(Eviction::text),
+            members: self.members,
+            is_share: self.group_type == "share",
+        });
+        let Some(eviction) = eviction else { return };
         tracing::info!(
             target: TARGET,
             group = shorten(self.group_id),
@@ -173,15 +189,13 @@ impl ReplayLog {
         self.evictions.entry((Arc::clone(group_id), Arc::clone(member_id))).or_insert(eviction);
     }
 
-    pub(super) fn replayed(&mut self, group: GroupLog<'_>, transition: Transition) {
+    pub(super) fn replayed(&mut self, rebalances: &Rebalances, group: GroupLog<'_>, transition: Transition) {
         match transition {
             Transition::Joined(member_id) => self.cause = Some((Reason::MemberJoined, member_id)),
             Transition::Changed(member_id) => self.cause = Some((Reason::MemberChanged, member_id)),
             Transition::Removed(member) => {
                 let eviction = self.evictions.remove(&(group.group_id.into(), Arc::clone(&member.member_id)));
-                if let Some(eviction) = eviction {
-                    group.member_evicted(&member, eviction);
-                }
+                group.member_departs(rebalances, &member, eviction);
                 self.cause = Some((eviction.map_or(Reason::MemberLeft, Reason::Evicted), member.member_id));
             }
             Transition::NewEpoch { epoch, fallback } => match self.cause.take() {

@@ -44,7 +44,7 @@ pub struct GroupShard {
     pub(super) groups: HashMap<Arc<str>, Group>,
     pub(super) offsets: Offsets,
     pub(super) timers: Timers,
-    rebalances: Arc<Rebalances>,
+    pub(super) rebalances: Arc<Rebalances>,
     pub(super) replay_log: ReplayLog,
     /// Time of the next scan for expired offsets. `None` until the shard is loaded.
     pub(super) offsets_expire_at: Option<Monotonic>,
@@ -100,7 +100,13 @@ impl GroupShard {
         act: impl FnOnce(&mut ClassicGroup, &mut Step<'_>) -> T,
     ) -> Option<T> {
         let Some(Group::Classic(group)) = self.groups.get_mut(group_id) else { return None };
-        let mut step = Step { now, config: &self.config, timers: &mut self.timers, effects };
+        let mut step = Step {
+            now,
+            config: &self.config,
+            rebalances: &self.rebalances,
+            timers: &mut self.timers,
+            effects,
+        };
         Some(act(group, &mut step))
     }
 
@@ -236,7 +242,13 @@ impl GroupShard {
                     if group.is_downgraded && self.offsets_expire_at.is_some() {
                         let mut effects = Vec::new();
                         let (config, timers) = (&self.config, &mut self.timers);
-                        group.begin_after_downgrade(&mut Step { now, config, timers, effects: &mut effects });
+                        group.begin_after_downgrade(&mut Step {
+                            now,
+                            config,
+                            rebalances: &self.rebalances,
+                            timers,
+                            effects: &mut effects,
+                        });
                         assert!(effects.is_empty(), "a new group has no pending requests");
                     }
                 }
@@ -285,7 +297,7 @@ impl GroupShard {
             let is_loaded = self.offsets_expire_at.is_some();
             if is_loaded && let Some(transition) = group.transition(change) {
                 let log = GroupLog { group_id, group_type, members: group.member_count() };
-                self.replay_log.replayed(log, transition);
+                self.replay_log.replayed(&self.rebalances, log, transition);
             }
             group.apply(change);
             if is_loaded {
@@ -312,7 +324,13 @@ impl GroupShard {
             Some(Group::Streams(group)) => group.removals(member_ids),
             Some(Group::Classic(_)) | None => return,
         };
-        let mut step = Step { now, config: &self.config, timers: &mut self.timers, effects };
+        let mut step = Step {
+            now,
+            config: &self.config,
+            rebalances: &self.rebalances,
+            timers: &mut self.timers,
+            effects,
+        };
         writes.into_iter().for_each(|records| step.write(records, Vec::new(), GroupTag::default()));
     }
 
@@ -362,7 +380,13 @@ impl Shard for GroupShard {
         for group in self.groups.values_mut() {
             let (config, timers) = (&self.config, &mut self.timers);
             if let Group::Classic(group) = group {
-                group.loaded(&mut Step { now, config, timers, effects: &mut effects });
+                group.loaded(&mut Step {
+                    now,
+                    config,
+                    rebalances: &self.rebalances,
+                    timers,
+                    effects: &mut effects,
+                });
             } else if let Some(group) = group.modern_mut() {
                 group.loaded(now, &self.cluster, timers);
             }

@@ -268,7 +268,7 @@ pub struct Snapshot {
     pub answered: usize,
 }
 
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub struct GroupSnapshot {
     pub group_id: Arc<str>,
     /// The name used by ListGroups: `classic`, `consumer`, …
@@ -279,4 +279,18 @@ pub struct GroupSnapshot {
     pub offsets: Vec<(Arc<str>, i32, Offset)>,
     /// The partitions of mirror topics in which the group has committed in this cluster.
     pub own_commits: Vec<(Arc<str>, i32)>,
+    /// The time of the latest commit.
+    pub committed_at: Option<model::Millis>,
+    /// The topics that the members subscribe to. `None` if they are unknown.
+    pub subscribed: Option<BTreeSet<Arc<str>>>,
+    /// The members, except in a share group.
+    pub owners: Vec<Owner>,
+}
+
+/// A member with the partitions that it is assigned. Some of them may not exist.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Owner {
+    pub client_id: Arc<str>,
+    pub client_host: Arc<str>,
+    pub partitions: Vec<(Arc<str>, i32)>,
 }

@@ -246,7 +246,13 @@ impl GroupShard {
             _ => None,
         };
         if let Some(is_valid) = is_valid {
-            let mut step = Step { now, config: &self.config, timers: &mut self.timers, effects };
+            let mut step = Step {
+                now,
+                config: &self.config,
+                rebalances: &self.rebalances,
+                timers: &mut self.timers,
+                effects,
+            };
             return match is_valid {
                 Ok(()) => commit::commit(&mut step, ticket, request, producer, Some(&self.cluster.image)),
                 Err(error) => commit::refuse(&mut step, ticket, request, error),
@@ -258,7 +264,13 @@ impl GroupShard {
             Some(_) => Err(ErrorCode::UnknownMemberId),
             None => Ok(None),
         };
-        let mut step = Step { now, config: &self.config, timers: &mut self.timers, effects };
+        let mut step = Step {
+            now,
+            config: &self.config,
+            rebalances: &self.rebalances,
+            timers: &mut self.timers,
+            effects,
+        };
         let is_valid = match group {
             Err(error) => Err(error),
             Ok(None) => commit::validate_without_group(request),
@@ -337,7 +349,13 @@ impl GroupShard {
     ) {
         // Each record lists all partitions that a group reads, so it gets its own write.
         for record in self.forget_share_states(topics) {
-            let mut step = Step { now, config: &self.config, timers: &mut self.timers, effects };
+            let mut step = Step {
+                now,
+                config: &self.config,
+                rebalances: &self.rebalances,
+                timers: &mut self.timers,
+                effects,
+            };
             step.write(vec![record], Vec::new(), GroupTag::default());
         }
         let tombstones = self.offsets.tombstones_of_topics(topics);
@@ -365,7 +383,13 @@ impl GroupShard {
         reply: Option<(Ticket, GroupResponse)>,
         effects: &mut Vec<GroupEffect>,
     ) {
-        let mut step = Step { now, config: &self.config, timers: &mut self.timers, effects };
+        let mut step = Step {
+            now,
+            config: &self.config,
+            rebalances: &self.rebalances,
+            timers: &mut self.timers,
+            effects,
+        };
         let mut reply = reply;
         let mut records = records.into_iter().peekable();
         if records.peek().is_none() {

@@ -3,11 +3,15 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use model::{Offset, Uuid};
+use bytes::Bytes;
+use metadata::MetadataImage;
+use model::{Millis, Offset, Uuid};
+use protocol::records::data::consumer_protocol_assignment::ConsumerProtocolAssignment;
+use protocol::{Decoder, Message};
 
 use super::group_shard::GroupShard;
 use super::kind::Group;
-use super::request::{GroupSnapshot, Snapshot};
+use super::request::{GroupSnapshot, Owner, Snapshot};
 
 /// Number of offsets copied per call. A group with more is still copied whole.
 const OFFSETS_MAX: usize = 1_000;
@@ -37,8 +41,12 @@ impl GroupShard {
                 members,
                 offsets: self.offsets_of(group_id),
                 own_commits: self.own_commits(group_id),
+                committed_at: self.latest_commit(group_id),
+                subscribed: subscribed(group),
+                owners: self.owners(group),
             };
-            offsets += group.offsets.len();
+            offsets +=
+                group.offsets.len().max(group.owners.iter().map(|owner| 1 + owner.partitions.len()).sum());
             snapshot.groups.push(group);
         }
         snapshot
@@ -55,10 +63,74 @@ impl GroupShard {
         topics
     }
 
+    fn latest_commit(&self, group_id: &str) -> Option<Millis> {
+        self.offsets.of_group(group_id)?.sorted().map(|(.., offset)| offset.commit_timestamp).max()
+    }
+
+    fn owners(&self, group: &Group) -> Vec<Owner> {
+        let image = &self.cluster.image;
+        let owner = |client_id: &str, client_host: &Arc<str>, partitions| Owner {
+            client_id: client_id.into(),
+            client_host: Arc::clone(client_host),
+            partitions,
+        };
+        match group {
+            Group::Classic(group) => {
+                let members = group.members.values().map(|member| {
+                    let assigned = group
+                        .uses_consumer_protocol()
+                        .then(|| assigned_partitions(&member.assignment, image));
+                    owner(&member.client_id, &member.client_host, assigned.flatten().unwrap_or_default())
+                });
+                members.collect()
+            }
+            Group::Consumer(group) => {
+                let named = |(id, index, _)| Some((Arc::clone(&image.topic_by_id(id)?.name), index));
+                let members = group.hard.members().map(|(_, member)| {
+                    let partitions = member.current.assigned.iter().filter_map(named).collect();
+                    owner(&member.info.client_id, &member.info.client_host, partitions)
+                });
+                members.collect()
+            }
+            Group::Streams(group) => {
+                let sources = group.hard.sources();
+                let members = group.hard.members().map(|(_, member)| {
+                    let partitions = member.current.assigned.active.keys().flat_map(|task| {
+                        let topics = sources.get(&*task.subtopology).into_iter().flatten();
+                        topics.map(|topic| (Arc::clone(topic), task.partition))
+                    });
+                    owner(&member.info.client_id, &member.info.client_host, partitions.collect())
+                });
+                members.collect()
+            }
+            Group::Share(_) => Vec::new(),
+        }
+    }
+
     fn offsets_of(&self, group_id: &str) -> Vec<(Arc<str>, i32, Offset)> {
         let offsets = self.offsets.of_group(group_id).into_iter().flat_map(|offsets| offsets.sorted());
         offsets.map(|(topic, partition, offset)| (Arc::clone(topic), partition, offset.offset)).collect()
     }
+}
+
+fn subscribed(group: &Group) -> Option<BTreeSet<Arc<str>>> {
+    match group {
+        Group::Classic(group) => Some(group.subscribed_topics()?.into_iter().map(Arc::from).collect()),
+        group => Some(group.modern()?.topics()),
+    }
+}
+
+/// Decodes a classic consumer's assignment, by the prefix that all its versions share.
+fn assigned_partitions(assignment: &Bytes, image: &MetadataImage) -> Option<Vec<(Arc<str>, i32)>> {
+    let mut input = Decoder::new(assignment.clone());
+    input.take(size_of::<i16>()).ok()?;
+    let mut partitions = Vec::new();
+    for assigned in ConsumerProtocolAssignment::read(&mut input, 0).ok()?.assigned_partitions {
+        let Some(topic) = image.topic(&assigned.topic) else { continue };
+        let indexes = assigned.partitions.into_iter().take(topic.partitions.len());
+        partitions.extend(indexes.map(|index| (Arc::clone(&topic.name), index)));
+    }
+    Some(partitions)
 }
 
 #[cfg(test)]

@@ -30,6 +30,18 @@ pub enum LogSize {
 }
 
 impl Partition {
+    /// Returns the number of producer ids that the log remembers, and when the producer of its oldest open transaction last wrote.
+    /// Returns `None` if the log is not open.
+    pub fn producer_status(&self) -> Option<(usize, Option<model::Millis>)> {
+        let state = self.lock();
+        let log = state.open.as_ref()?.log.lock().ok()?;
+        let producers = log.producer_state();
+        let oldest = producers.first_undecided_offset();
+        let owner =
+            oldest.and_then(|_| producers.entries().find(|entry| entry.current_txn_first_offset == oldest));
+        Some((producers.len(), owner.map(|entry| entry.last_written)))
+    }
+
     /// Opens the log, and returns the leader epoch of its last record and its range of offsets. Returns `None` if the log cannot
     /// be opened, or unless the partition is in `partition_epoch` and has no leader, which keeps the log from changing.
     #[must_use]

@@ -7,6 +7,7 @@
 
 use std::time::Duration;
 
+use diagnosis::clients::{Connection, Occurrence, Read, Reason, Resource};
 use network::response::Response;
 use node::clock;
 use node::responses::endpoints;
@@ -64,7 +65,11 @@ impl Fetch {
             session.partitions.end_turn(result.slot);
         }
         let (mut slices, mut responses, mut now) = (Vec::new(), Vec::new(), None);
+        let client = self.context.origin.client().filter(|_| self.limits.replica.is_none());
         let mut add = |partition: &mut SessionPartition, result: PartitionResult| {
+            if let Some(client) = client {
+                result.report_to(client, partition.params.fetch_offset.0);
+            }
             if partition.record_for_response(&result.found.outcome()) || self.session.is_full {
                 let data =
                     result.found.to_data(partition.key.partition, self.limits.isolation, result.bytes());
@@ -160,6 +165,31 @@ impl Fetch {
 }
 
 impl PartitionResult {
+    /// Records what a consumer gets for its fetch at `offset` in the table of clients.
+    fn report_to(&self, client: &Connection, offset: i64) {
+        let Some(partition) = &self.partition else { return };
+        let id = partition.id();
+        match &self.found {
+            ReadOutcome::Read(read) if read.slice.is_some() => {
+                let has_more = offset.saturating_add_unsigned(read.offset_count) < read.last_stable_offset.0;
+                client
+                    .read(&id.topic, Read { partition: id.partition, offset, bytes: self.bytes(), has_more });
+            }
+            // Some clients find the start of a log by trying offset 0.
+            ReadOutcome::Failed { error: model::ErrorCode::OffsetOutOfRange, .. } if offset > 0 => {
+                let start = partition.status().map_or(0, |status| status.log_start_offset.0);
+                if offset < start {
+                    let detail = format_args!("asked for offset {offset} of {id}, which starts at {start}");
+                    client.note(
+                        Occurrence::new(Reason::RecordsSkipped, Resource::Topic(&id.topic), &detail)
+                            .with_amount(start - offset),
+                    );
+                }
+            }
+            _ => {}
+        }
+    }
+
     /// Verifies the records and selects the parts to send. Returns `None` if that would block this thread.
     fn try_prepare(&mut self, view: Option<ConsumerView>, version: i16, parts_max: usize) -> Option<()> {
         let ReadOutcome::Read(read) = &mut self.found else { return Some(()) };

@@ -105,7 +105,16 @@ impl<'a> Appender<'a> {
         let rules = ValidationRules::of(&config, context.api_version >= ZSTD_SINCE);
         let (schema_validation, is_read_only) =
             (config.schema_validation, config.writers != Writers::Everyone);
-        Self { context, topic, requested, rules, schema_validation, is_awaited, is_read_only }
+        Self {
+            context,
+            topic,
+            requested,
+            rules,
+            retention_ms: config.retention_ms,
+            schema_validation,
+            is_awaited,
+            is_read_only,
+        }
     }
 
     /// Handles one partition of the request, and updates its request counters.
@@ -152,6 +161,10 @@ impl<'a> Appender<'a> {
             }
             Err(response) => {
                 partition.counters.failed_produce_requests.add(1);
+                self.note_refused(
+                    &response,
+                    if let Records::Bytes(bytes) = &data.records { bytes.len() } else { 0 },
+                );
                 Outcome::done(response)
             }
         }
@@ -183,6 +196,7 @@ impl<'a> Appender<'a> {
         if !info.is_duplicate {
             partition.counters.messages_in.add(clamp::unsigned(batch.header.records_count));
             partition.counters.bytes_in.add(records.len() as u64);
+            self.note_appended(&batch.header, records.len(), now);
         }
         let response = PartitionProduceResponse {
             index: data.index,

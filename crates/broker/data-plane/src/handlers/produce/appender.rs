@@ -16,6 +16,7 @@ pub(super) struct Appender<'a> {
     /// The topic's part of the request.
     pub(super) requested: &'a TopicProduceData,
     pub(super) rules: ValidationRules,
+    pub(super) retention_ms: i64,
     pub(super) schema_validation: Option<SchemaValidation>,
     /// Whether the response waits until the records are committed.
     pub(super) is_awaited: bool,

@@ -38,7 +38,11 @@ pub(super) fn respond(
             data.acknowledge_error_message = error.message.map(|message| (&*message).into());
         }
     }
-    count(pending_fetch.partitions.iter().map(|(key, partition)| (key, partition)), &partitions);
+    count(
+        context.origin.client(),
+        pending_fetch.partitions.iter().map(|(key, partition)| (key, partition)),
+        &partitions,
+    );
     let (mut responses, mut slices): (Vec<ShareFetchableTopicResponse>, _) = (Vec::new(), Vec::new());
     let now = clock::now();
     for ((topic_id, _), (data, slice)) in partitions {
@@ -99,6 +103,7 @@ fn partition_response(
 }
 
 fn count<'a>(
+    client: Option<&diagnosis::clients::Connection>,
     fetched: impl Iterator<Item = (&'a PartitionKey, &'a std::sync::Arc<crate::share_partitions::GroupPartition>)>,
     built: &BTreeMap<PartitionKey, (PartitionData, Option<LogSlice>)>,
 ) {
@@ -108,6 +113,18 @@ fn count<'a>(
                 data.acquired_records.iter().map(|range| range.last_offset.abs_diff(range.first_offset) + 1);
             partition.partition.counters.messages_out.add(acquired.sum());
             partition.partition.counters.bytes_out.add(slice.len() as u64);
+            if let Some((client, first)) = client.zip(data.acquired_records.first()) {
+                let id = partition.partition.id();
+                client.read(
+                    &id.topic,
+                    diagnosis::clients::Read {
+                        partition: id.partition,
+                        offset: first.first_offset,
+                        bytes: slice.len(),
+                        has_more: false,
+                    },
+                );
+            }
         }
     }
 }

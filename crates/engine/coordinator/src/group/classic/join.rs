@@ -45,7 +45,7 @@ impl ClassicGroup {
     ) {
         let member_id = &*join.request.member_id;
         if !self.accepts_joining_member(member_id, step.config.max_size) {
-            self.log_eviction(member_id, Eviction::GroupFull);
+            self.log_eviction(step, member_id, Eviction::GroupFull);
             self.remove_waiting(step, member_id);
             step.reply(join.ticket, GroupResponse::JoinGroup(join_error("", ErrorCode::GroupMaxSizeReached)));
             // The rejected member may have been the last one that the others were waiting for.

@@ -46,7 +46,7 @@ impl ClassicGroup {
     pub(in crate::group) fn evict_all(&mut self, step: &mut Step<'_>, eviction: Eviction) {
         self.pending_members.clear();
         for member_id in self.members.keys().cloned().collect::<Vec<_>>() {
-            self.log_eviction(&member_id, eviction);
+            self.log_eviction(step, &member_id, eviction);
             self.remove_waiting(step, &member_id);
         }
         if self.state != State::Empty {
@@ -59,13 +59,14 @@ impl ClassicGroup {
         if !identity.member_id.is_empty() {
             if self.pending_members.remove(&*identity.member_id).is_none() {
                 self.validate_member(&identity.member_id, instance_id)?;
+                self.note_departure(step, &identity.member_id, None);
                 self.remove_waiting(step, &identity.member_id);
             }
             return Ok(());
         }
         let member_id = instance_id.and_then(|id| self.static_members.get(id)).map(Arc::clone);
         let member_id = member_id.ok_or(ErrorCode::UnknownMemberId)?;
-        self.log_eviction(&member_id, Eviction::Administrator);
+        self.log_eviction(step, &member_id, Eviction::Administrator);
         self.remove_waiting(step, &member_id);
         Ok(())
     }

@@ -77,7 +77,7 @@ impl ClassicGroup {
         let late: Vec<_> =
             self.members.iter().filter(|(_, member)| late(member)).map(|(id, _)| Arc::clone(id)).collect();
         for member_id in late {
-            self.log_eviction(&member_id, Eviction::RebalanceTimeout);
+            self.log_eviction(step, &member_id, Eviction::RebalanceTimeout);
             self.remove(&member_id);
         }
         if self.elect_joined_leader() {
@@ -141,7 +141,7 @@ impl ClassicGroup {
             return;
         }
         for member_id in &late {
-            self.log_eviction(member_id, Eviction::SyncTimeout);
+            self.log_eviction(step, member_id, Eviction::SyncTimeout);
             self.remove(member_id);
         }
         self.prepare_rebalance(step, Reason::Evicted(Eviction::SyncTimeout).by(&late[0]));
@@ -154,7 +154,7 @@ impl ClassicGroup {
                 self.complete_join_phase(step);
             }
         } else if self.members.get(member_id).is_some_and(|member| !member.has_satisfied_heartbeat()) {
-            self.log_eviction(member_id, Eviction::SessionTimeout);
+            self.log_eviction(step, member_id, Eviction::SessionTimeout);
             self.remove_waiting(step, member_id);
             match self.state {
                 State::Stable | State::CompletingRebalance => {
@@ -225,7 +225,12 @@ impl ClassicGroup {
     }
 
     /// Logs that a member is about to be removed. Does nothing for an unknown member.
-    pub(super) fn log_eviction(&self, member_id: &str, eviction: Eviction) {
+    pub(super) fn log_eviction(&self, step: &Step<'_>, member_id: &str, eviction: Eviction) {
+        self.note_departure(step, member_id, Some(eviction));
+    }
+
+    /// Reports that a member is about to leave, or to be evicted. Does nothing for an unknown member.
+    pub(super) fn note_departure(&self, step: &Step<'_>, member_id: &str, eviction: Option<Eviction>) {
         let Some(member) = self.members.get(member_id) else { return };
         let identity = Identity {
             member_id: member_id.into(),
@@ -233,7 +238,7 @@ impl ClassicGroup {
             client_id: Arc::from(&*member.client_id),
             client_host: Arc::clone(&member.client_host),
         };
-        self.log().member_evicted(&identity, eviction);
+        self.log().member_departs(step.rebalances, &identity, eviction);
     }
 
     fn log(&self) -> GroupLog<'_> {

@@ -4,6 +4,7 @@
 use timebase::Now;
 
 use super::tag::GroupTag;
+use crate::group::rebalances::Rebalances;
 use crate::group::request::GroupResponse;
 use crate::group::timers::Timers;
 use crate::group::{GroupConfig, GroupEffect};
@@ -13,6 +14,7 @@ use crate::shard::{CoordinatorRecord, Effect, Ticket, Write};
 pub(in crate::group) struct Step<'a> {
     pub(in crate::group) now: Now,
     pub(in crate::group) config: &'a GroupConfig,
+    pub(in crate::group) rebalances: &'a Rebalances,
     pub(in crate::group) timers: &'a mut Timers,
     pub(in crate::group) effects: &'a mut Vec<GroupEffect>,
 }

@@ -134,7 +134,13 @@ impl GroupShard {
             self.replay_log.evicting(&group_id, member_id, Eviction::Administrator);
         }
         let last = writes.pop().unwrap_or_default();
-        let mut step = Step { now, config: &self.config, timers: &mut self.timers, effects };
+        let mut step = Step {
+            now,
+            config: &self.config,
+            rebalances: &self.rebalances,
+            timers: &mut self.timers,
+            effects,
+        };
         writes.into_iter().for_each(|records| step.write(records, Vec::new(), GroupTag::default()));
         let response = LeaveGroupResponse { members, ..LeaveGroupResponse::default() };
         self.write_or_reply(now, last, (ticket, GroupResponse::LeaveGroup(response)), effects);

@@ -122,7 +122,13 @@ impl GroupShard {
         // If the tombstones are lost, the classic group's record has the same effect.
         self.groups.remove(group_id);
         self.group_key(now, group_id);
-        let mut step = Step { now, config: &self.config, timers: &mut self.timers, effects };
+        let mut step = Step {
+            now,
+            config: &self.config,
+            rebalances: &self.rebalances,
+            timers: &mut self.timers,
+            effects,
+        };
         step.write(tombstones, Vec::new(), GroupTag::default());
     }
 
@@ -133,7 +139,13 @@ impl GroupShard {
         (ticket, response): (Ticket, GroupResponse),
         effects: &mut Vec<GroupEffect>,
     ) {
-        let mut step = Step { now, config: &self.config, timers: &mut self.timers, effects };
+        let mut step = Step {
+            now,
+            config: &self.config,
+            rebalances: &self.rebalances,
+            timers: &mut self.timers,
+            effects,
+        };
         if records.is_empty() {
             step.reply_when_committed(ticket, response);
         } else {

@@ -39,7 +39,13 @@ impl GroupShard {
             return effects
                 .push(Effect::ReplyWhenCommitted(ticket, GroupResponse::CommitOffsets(Vec::new())));
         }
-        let mut step = Step { now, config: &self.config, timers: &mut self.timers, effects };
+        let mut step = Step {
+            now,
+            config: &self.config,
+            rebalances: &self.rebalances,
+            timers: &mut self.timers,
+            effects,
+        };
         commit::commit(&mut step, ticket, &request, None, None);
     }
 

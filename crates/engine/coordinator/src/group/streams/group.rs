@@ -67,6 +67,15 @@ impl State {
 }
 
 impl HardState {
+    /// Returns the topics that each subtopology reads.
+    pub(in crate::group) fn sources(&self) -> std::collections::HashMap<&str, Vec<Arc<str>>> {
+        let mut sources = std::collections::HashMap::<_, Vec<_>>::new();
+        for (topic, subtopology) in self.topology.iter().flat_map(|topology| topology.readers()) {
+            sources.entry(subtopology.as_str()).or_default().push(topic.as_str().into());
+        }
+        sources
+    }
+
     pub(in crate::group) fn new(group_id: Arc<str>) -> Self {
         Self {
             group_id,

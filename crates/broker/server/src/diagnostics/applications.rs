@@ -1,0 +1,74 @@
+//! The sections from which the doctor diagnoses applications. Each omits what the caller may not describe.
+
+use std::collections::HashSet;
+
+use diagnosis::clients::{Client, Resource};
+use diagnosis::progress::Group;
+use diagnosis::resources::Resources;
+use groups::Groups;
+use monitoring::Monitoring;
+use node::Node;
+use node::caller::CallerAccess;
+use protocol::diagnostics::DiagnosticsRequest;
+use security::acl::{CLUSTER_NAME, Operation, ResourceType};
+
+fn is_visible(access: &CallerAccess<'_>, resource: Resource<&str>) -> bool {
+    let resource = match resource {
+        Resource::Cluster => (ResourceType::Cluster, CLUSTER_NAME),
+        Resource::Topic(name) => (ResourceType::Topic, name),
+        Resource::Group(name) => (ResourceType::Group, name),
+        Resource::TransactionalId(name) => (ResourceType::TransactionalId, name),
+    };
+    access.allows_quietly(Operation::Describe, resource)
+}
+
+/// Returns the caller's own clients, and with Describe on the cluster those of all users.
+pub(super) fn clients(node: &Node, request: &DiagnosticsRequest, access: &CallerAccess<'_>) -> Vec<Client> {
+    let sees_all_users = is_visible(access, Resource::Cluster);
+    let mut clients = node.metrics.clients.report();
+    clients.retain_mut(|client| {
+        if client.identity.user != access.user() {
+            if !sees_all_users {
+                return false;
+            }
+            client.topics.retain(|it| is_visible(access, Resource::Topic(&it.topic)));
+            client.troubles.retain(|it| is_visible(access, it.resource.map(|name| name)));
+        }
+        request.names.first().is_none_or(|topic| {
+            client.topics.retain(|it| it.topic == **topic);
+            client.troubles.retain(|it| it.resource.map(|name| name) == Resource::Topic(topic));
+            !client.topics.is_empty() || !client.troubles.is_empty()
+        })
+    });
+    clients
+}
+
+pub(super) fn progress(
+    groups: &Groups,
+    request: &DiagnosticsRequest,
+    access: &CallerAccess<'_>,
+) -> Vec<Group> {
+    let names: HashSet<&str> = request.names.iter().map(|name| name.as_str()).collect();
+    let all = groups.progress();
+    let wanted = all.iter().filter(|group| names.is_empty() || names.contains(&*group.id));
+    let visible = wanted.filter(|group| is_visible(access, Resource::Group(&group.id))).map(|group| {
+        let shown = group.partitions.iter().filter(|partition| !names.is_empty() || partition.is_notable());
+        let mut topics: HashSet<&str> = shown.map(|partition| &*partition.topic).collect();
+        topics.retain(|topic| is_visible(access, Resource::Topic(topic)));
+        let mut group = group.clone();
+        group.partitions.retain(|partition| topics.contains(&*partition.topic));
+        group.partitions.shrink_to_fit();
+        group.topics.retain(|topic| is_visible(access, Resource::Topic(topic)));
+        group
+    });
+    visible.collect()
+}
+
+pub(super) fn resources(monitoring: &Monitoring, access: &CallerAccess<'_>) -> Resources {
+    if !is_visible(access, Resource::Cluster) {
+        return Resources::default();
+    }
+    let mut resources = monitoring.resources();
+    resources.throttled_topics.retain(|topic| is_visible(access, Resource::Topic(topic)));
+    resources
+}

@@ -1,0 +1,255 @@
+//! The bounded state of one client. Times are seconds of the table's clock.
+
+use super::{
+    Client, INTERVAL_S, Identity, RECENT_S, Reason, Resource, TopicName, TopicUse, Traffic, Trouble, truncate,
+};
+
+/// Topics that are listed per client. Further ones count only towards its totals.
+pub(super) const TOPICS_MAX: usize = 16;
+pub(super) const TROUBLES_MAX: usize = 6;
+/// A partition that is not fetched for this long gives way to another one as [`TopicEntry::probe`].
+const PROBE_S: u32 = 30;
+
+/// One occurrence of a trouble.
+#[derive(Clone, Copy)]
+pub struct Occurrence<'a> {
+    pub reason: Reason,
+    pub resource: Resource<&'a str>,
+    /// See [`Reason`].
+    pub amount: u64,
+    /// Formatted at most once a second.
+    pub detail: &'a dyn std::fmt::Display,
+}
+
+impl std::fmt::Debug for Occurrence<'_> {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "{:?} on {:?}: {}", self.reason, self.resource, self.detail)
+    }
+}
+
+impl<'a> Occurrence<'a> {
+    #[must_use]
+    pub fn new(reason: Reason, resource: Resource<&'a str>, detail: &'a dyn std::fmt::Display) -> Self {
+        Self { reason, resource, amount: 0, detail }
+    }
+
+    #[must_use]
+    pub fn with_amount(self, amount: impl TryInto<u64>) -> Self {
+        Self { amount: amount.try_into().unwrap_or(0), ..self }
+    }
+}
+
+/// The records that a fetch returned from one partition.
+#[derive(Clone, Copy, Debug)]
+pub struct Read {
+    pub partition: i32,
+    pub offset: i64,
+    pub bytes: usize,
+    /// Whether further records follow them.
+    pub has_more: bool,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Entry {
+    pub(super) software: Box<str>,
+    pub(super) connections: u64,
+    pub(super) used_at: u32,
+    pub(super) producers: Window,
+    written: Window,
+    read: Window,
+    throttled_ms: Window,
+    topics: Vec<TopicEntry>,
+    troubles: Vec<TroubleEntry>,
+}
+
+#[derive(Debug, Default)]
+struct TopicEntry {
+    name: TopicName,
+    used_at: u32,
+    written: Window,
+    read: Window,
+    has_written: bool,
+    probe: Option<Probe>,
+}
+
+/// The reads of one partition, which stands for the topic. They tell a consumer that advances from one that repeats a fetch or has paused.
+#[derive(Clone, Copy, Debug)]
+struct Probe {
+    partition: i32,
+    offset: i64,
+    has_more: bool,
+    read_at: u32,
+    advanced_at: u32,
+}
+
+#[derive(Debug)]
+struct TroubleEntry {
+    reason: Reason,
+    resource: Resource<Box<str>>,
+    count: u64,
+    largest: u64,
+    detail: Box<str>,
+    first_at: u32,
+    last_at: u32,
+}
+
+impl Entry {
+    /// An upper bound on the heap memory of an entry, with its identity and software.
+    #[cfg(test)]
+    pub(super) const BYTES_MAX: usize = size_of::<(Identity, Self)>()
+        + 3 * 256
+        + TOPICS_MAX * size_of::<TopicEntry>()
+        + TROUBLES_MAX.next_power_of_two() * size_of::<TroubleEntry>()
+        + TROUBLES_MAX * 2 * 256;
+
+    pub(super) fn wrote(&mut self, now: u32, topic: &TopicName, bytes: usize) {
+        self.written.add(now, bytes as u64);
+        if let Some(topic) = self.topic(now, topic) {
+            topic.written.add(now, bytes as u64);
+            topic.has_written = true;
+        }
+    }
+
+    pub(super) fn read(
+        &mut self,
+        now: u32,
+        topic: &TopicName,
+        Read { partition, offset, bytes, has_more }: Read,
+    ) {
+        self.read.add(now, bytes as u64);
+        let Some(topic) = self.topic(now, topic) else { return };
+        topic.read.add(now, bytes as u64);
+        let advanced_at = match topic.probe {
+            Some(probe) if (probe.partition, probe.offset) == (partition, offset) => probe.advanced_at,
+            Some(probe) if probe.partition != partition && now < probe.read_at + PROBE_S => return,
+            _ => now,
+        };
+        topic.probe = Some(Probe { partition, offset, has_more, read_at: now, advanced_at });
+    }
+
+    fn topic(&mut self, now: u32, name: &TopicName) -> Option<&mut TopicEntry> {
+        let index = match self.topics.iter().position(|topic| topic.name == *name) {
+            Some(index) => index,
+            None => {
+                if self.topics.len() == TOPICS_MAX {
+                    let unused = self.topics.iter().position(|topic| topic.used_at + RECENT_S < now)?;
+                    self.topics.swap_remove(unused);
+                }
+                self.topics.push(TopicEntry { name: name.clone(), ..TopicEntry::default() });
+                self.topics.len() - 1
+            }
+        };
+        self.topics[index].used_at = now;
+        Some(&mut self.topics[index])
+    }
+
+    pub(super) fn note(&mut self, now: u32, Occurrence { reason, resource, amount, detail }: Occurrence<'_>) {
+        if reason == Reason::Throttled {
+            self.throttled_ms.add(now, amount);
+        }
+        let (resource, detail) = (resource.map(truncate), || truncate(&detail.to_string()).into());
+        let is_same = |it: &&mut TroubleEntry| it.reason == reason && it.resource.parts() == resource.parts();
+        if let Some(trouble) = self.troubles.iter_mut().find(is_same) {
+            if trouble.last_at != now {
+                trouble.detail = detail();
+            }
+            (trouble.count, trouble.largest, trouble.last_at) =
+                (trouble.count + 1, trouble.largest.max(amount), now);
+            return;
+        }
+        if self.troubles.len() == TROUBLES_MAX {
+            // The reasons are declared with the most serious first.
+            self.troubles.sort_by_key(|it| (it.reason, std::cmp::Reverse(it.count)));
+            self.troubles.pop();
+        }
+        let (resource, detail) = (resource.map(Box::from), detail());
+        self.troubles.push(TroubleEntry {
+            reason,
+            resource,
+            count: 1,
+            largest: amount,
+            detail,
+            first_at: now,
+            last_at: now,
+        });
+    }
+
+    pub(super) fn resolve(&mut self, reason: Reason) {
+        self.troubles.retain(|trouble| trouble.reason != reason);
+    }
+
+    /// Drops old troubles, and returns whether the client is still of interest.
+    pub(super) fn expire(&mut self, now: u32) -> bool {
+        self.troubles.retain(|trouble| now <= trouble.last_at + trouble.reason.retention_s());
+        self.connections > 0 || now <= self.used_at + RECENT_S || !self.troubles.is_empty()
+    }
+
+    /// Estimates how much an operator would miss the entry.
+    pub(super) fn weight(&self, now: u32) -> u64 {
+        let troubles: u64 = self.troubles.iter().map(|trouble| trouble.count).sum();
+        let bytes = self.written.per_minute(now) + self.read.per_minute(now);
+        10 * troubles
+            + self.connections
+            + self.producers.counts_at(now).iter().sum::<u64>()
+            + bytes.div_ceil(1 << 20)
+    }
+
+    pub(super) fn report(&self, now: u32, identity: Identity) -> Client {
+        let traffic = |written: &Window, read: &Window| Traffic {
+            written: written.per_minute(now),
+            read: read.per_minute(now),
+        };
+        let topic = |it: &TopicEntry| TopicUse {
+            topic: it.name.to_string(),
+            traffic: traffic(&it.written, &it.read),
+            has_written: it.has_written,
+            advanced_s_ago: it.probe.map(|probe| now.saturating_sub(probe.advanced_at)),
+            has_unfetched: it.probe.is_some_and(|probe| probe.has_more),
+        };
+        let trouble = |it: &TroubleEntry| Trouble {
+            reason: it.reason,
+            resource: it.resource.map(str::to_owned),
+            count: it.count,
+            largest: it.largest,
+            detail: it.detail.to_string(),
+            first_s_ago: now.saturating_sub(it.first_at),
+            last_s_ago: now.saturating_sub(it.last_at),
+        };
+        let [_, new_producers @ ..] = self.producers.counts_at(now);
+        Client {
+            identity,
+            software: self.software.to_string(),
+            connections: self.connections,
+            traffic: traffic(&self.written, &self.read),
+            new_producers,
+            throttled_ms_per_minute: self.throttled_ms.per_minute(now),
+            topics: self.topics.iter().map(topic).collect(),
+            troubles: self.troubles.iter().map(trouble).collect(),
+        }
+    }
+}
+
+/// Counts of the current interval and the three before it, the newest first.
+#[derive(Debug, Default)]
+pub(super) struct Window {
+    interval: u32,
+    counts: [u64; 4],
+}
+
+impl Window {
+    pub(super) fn add(&mut self, now: u32, amount: u64) {
+        if now / INTERVAL_S > self.interval {
+            *self = Self { interval: now / INTERVAL_S, counts: self.counts_at(now) };
+        }
+        self.counts[0] += amount;
+    }
+
+    fn counts_at(&self, now: u32) -> [u64; 4] {
+        let passed = (now / INTERVAL_S).saturating_sub(self.interval) as usize;
+        std::array::from_fn(|age| age.checked_sub(passed).map_or(0, |index| self.counts[index]))
+    }
+
+    fn per_minute(&self, now: u32) -> u64 {
+        self.counts_at(now).iter().sum::<u64>() * 60 / u64::from(3 * INTERVAL_S + now % INTERVAL_S)
+    }
+}

@@ -1,0 +1,13 @@
+//! The evidence from which `ottla doctor` names the cause of an incident, and the client behind it. No clock and no I/O.
+//!
+//! | Module | Evidence | Gathered by |
+//! |---|---|---|
+//! | [`clients`] | Who is connected, what they move, and what goes wrong for them | Every broker, as it handles requests |
+//! | [`progress`] | The state of each partition of a group | The group's coordinator, from samples of its offsets |
+//! | [`resources`] | Disks, connection limits, certificates and throttles | Every broker, from samples |
+//!
+//! Each is a section of the private Diagnostics API, in JSON. The `health` crate joins the reports of all brokers into findings.
+
+pub mod clients;
+pub mod progress;
+pub mod resources;
