@@ -1,6 +1,7 @@
 //! Leadership moves to other brokers when a broker crashes or stops, and the broker can rejoin.
 
 use protocol::messages::describe_cluster::DescribeClusterRequest;
+use protocol::messages::find_coordinator::FindCoordinatorRequest;
 use testkit::requests::assigned_topic;
 use tests::cluster::Cluster;
 use tests::wait;
@@ -87,4 +88,30 @@ fn a_dedicated_controller_detects_a_dead_broker_process() {
     wait::until("the controller has reached both brokers", || reached() == 2);
     cluster.kill(1);
     wait::until("it is fenced", || cluster.live_brokers(2) == 1);
+}
+
+/// librdkafka's transactional producers hang if their coordinator leaves the metadata at once.
+#[test]
+fn a_killed_broker_loses_its_leaderships_before_it_leaves_the_metadata() {
+    let mut cluster = Cluster::start(3, &[]);
+    cluster.create_topic(assigned_topic(TOPIC, &REPLICAS));
+    let stays = cluster.active_controller();
+    let (dies, mut client) = (stays % 3 + 1, cluster.connect(stays));
+    let find = FindCoordinatorRequest {
+        key: "transactional".into(),
+        key_type: 1,
+        ..FindCoordinatorRequest::default()
+    };
+    wait::until("transactions are in use", || client.answer(&find, 2).error_code == 0);
+    let mut leads_and_is_listed = || {
+        let metadata = client.answer(&testkit::requests::metadata(TOPIC), 9);
+        (
+            metadata.topics[0].partitions.iter().any(|it| it.leader_id == dies),
+            metadata.brokers.iter().any(|it| it.node_id == dies),
+        )
+    };
+    wait::until("it leads", || leads_and_is_listed() == (true, true));
+    cluster.kill(dies);
+    wait::until("others lead", || leads_and_is_listed() == (false, true));
+    wait::until("it is gone", || leads_and_is_listed() == (false, false));
 }

@@ -15,7 +15,7 @@ use crate::Discovery;
 
 pub(crate) fn apis(service: &Arc<Discovery>) -> Vec<Api> {
     vec![
-        Api::new(ApiKey::Metadata, metadata::VERSIONS, metadata::handle),
+        Api::of(service, ApiKey::Metadata, metadata::VERSIONS, metadata::handle),
         Api::of(service, ApiKey::FindCoordinator, find_coordinator::VERSIONS, find_coordinator::handle)
             .inline(),
         Api::new(ApiKey::DescribeCluster, describe_cluster::VERSIONS, |context, input| {

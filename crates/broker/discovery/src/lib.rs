@@ -4,12 +4,14 @@
 //! yet.
 
 mod auto_creation;
+mod failed_brokers;
 mod handlers;
 
 use std::sync::Arc;
 
 use groups::Groups;
 use groups::group_coordinator::GroupCoordinator;
+use metadata::{MetadataDelta, MetadataImage};
 use node::Node;
 use node::api::Api;
 use node::context::ServiceContext;
@@ -27,6 +29,7 @@ pub struct Discovery {
     groups: Arc<GroupCoordinator>,
     transactions: Arc<TransactionCoordinator>,
     share_coordinator: Arc<ShareCoordinator>,
+    failed_brokers: failed_brokers::FailedBrokers,
 }
 
 impl Discovery {
@@ -37,6 +40,7 @@ impl Discovery {
             groups: Arc::clone(&groups.coordinator),
             transactions: Arc::clone(&transactions.coordinator),
             share_coordinator: Arc::clone(&share.coordinator),
+            failed_brokers: failed_brokers::FailedBrokers::default(),
         })
     }
 }
@@ -44,5 +48,15 @@ impl Discovery {
 impl Service for Discovery {
     fn apis(self: Arc<Self>) -> Vec<Api> {
         handlers::apis(&self)
+    }
+
+    fn load(&self, image: &Arc<MetadataImage>) {
+        self.failed_brokers.update(image, node::clock::monotonic());
+    }
+
+    fn apply(&self, image: &Arc<MetadataImage>, delta: &MetadataDelta) {
+        if !delta.brokers_changed.is_empty() {
+            self.load(image);
+        }
     }
 }

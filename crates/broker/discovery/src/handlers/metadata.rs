@@ -18,7 +18,7 @@ use model::{BrokerId, ErrorCode, Uuid};
 use network::connection::Reply;
 use node::context::RequestContext;
 use node::responses::{endpoints, operations};
-use node::topics::{REMOTE_LOG_METADATA, is_internal, validate_topic_name};
+use node::topics::{REMOTE_LOG_METADATA, TRANSACTION_STATE, is_internal, validate_topic_name};
 use protocol::messages::metadata::{
     MetadataRequest, MetadataRequestTopic, MetadataResponse, MetadataResponseBroker,
     MetadataResponsePartition, MetadataResponseTopic,
@@ -26,13 +26,14 @@ use protocol::messages::metadata::{
 use protocol::{Decoder, Str, UnknownTags};
 use security::acl::{Operation, ResourceType};
 
+use crate::Context;
 use crate::auto_creation::create_missing_topics;
 
 pub(super) const VERSIONS: RangeInclusive<i16> = 0..=13;
 /// First version that can request topics by id. Versions 10 and 11 have the field but may not use it.
 const TOPIC_IDS_SINCE: i16 = 12;
 
-pub(super) fn handle(context: RequestContext, input: Decoder) -> protocol::wire::Result<Reply> {
+pub(super) fn handle(context: Context, input: Decoder) -> protocol::wire::Result<Reply> {
     let request: MetadataRequest = context.decode(input)?;
     if let Some(error) = invalid(context.api_version, &request) {
         return Ok(context.reply(&refused(&request, error)));
@@ -42,7 +43,7 @@ pub(super) fn handle(context: RequestContext, input: Decoder) -> protocol::wire:
     if missing.is_empty() {
         return Ok(context.reply(&respond(&context, &request, &image)));
     }
-    Ok(context.clone().reply_later(async move {
+    Ok(context.request.clone().reply_later(async move {
         let errors = create_missing_topics(&context, missing).await;
         let mut response = respond(&context, &request, &context.node.live.applied_image());
         for topic in &mut response.topics {
@@ -103,7 +104,7 @@ fn creates_topics(context: &RequestContext, request: &MetadataRequest) -> bool {
     is_wanted && context.node.settings.auto_create_topics
 }
 
-fn respond(context: &RequestContext, request: &MetadataRequest, image: &MetadataImage) -> MetadataResponse {
+fn respond(context: &Context, request: &MetadataRequest, image: &MetadataImage) -> MetadataResponse {
     let view = View {
         context,
         image,
@@ -135,6 +136,7 @@ fn respond(context: &RequestContext, request: &MetadataRequest, image: &Metadata
             .map_or(-1, |it| it.node_id),
         brokers: brokers
             .into_iter()
+            .chain(recently_failed(context, request, image))
             .map(|broker| MetadataResponseBroker {
                 node_id: broker.node_id,
                 host: broker.host,
@@ -151,6 +153,21 @@ fn respond(context: &RequestContext, request: &MetadataRequest, image: &Metadata
         ),
         ..MetadataResponse::default()
     }
+}
+
+/// Returns the fenced brokers that stay listed for the sake of transactional producers. Ottla's own tools, which ask whether this node is
+/// cut off, get none.
+fn recently_failed(
+    context: &Context,
+    request: &MetadataRequest,
+    image: &MetadataImage,
+) -> Vec<endpoints::Address> {
+    if image.topic(TRANSACTION_STATE).is_none() || request.unknown_tags.has(protocol::tags::CUT_OFF) {
+        return Vec::new();
+    }
+    let failed = context.service.failed_brokers.recent(node::clock::monotonic()).into_iter();
+    let fenced = failed.filter_map(|id| image.broker(id)).filter(|broker| broker.fenced);
+    fenced.filter_map(|broker| endpoints::address(broker, &context.listener_name)).collect()
 }
 
 struct View<'a> {
