@@ -135,6 +135,9 @@ enum Verb {
     /// Manage delegation tokens, which let others authenticate as you
     #[command(alias = "tokens", disable_help_flag = true)]
     Token(Rest),
+    /// Show who is connected, and what goes wrong for them
+    #[command(alias = "clients", disable_help_flag = true)]
+    Client(Rest),
     /// Manage quotas for users, client ids and IP addresses
     #[command(alias = "quotas", disable_help_flag = true)]
     Quota(Rest),
@@ -350,6 +353,7 @@ fn run_verb(cli: Cli, commit: &str) -> ExitCode {
         Some(Verb::Logout(_)) => command("logout"),
         Some(Verb::Whoami(_)) => command("whoami"),
         Some(Verb::Token(_)) => command("token"),
+        Some(Verb::Client(_)) => command("client"),
         Some(Verb::Quota(_)) => command("quota"),
         Some(Verb::Txn(_)) => command("txn"),
         Some(Verb::Share(_)) => command("share"),

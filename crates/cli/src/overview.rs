@@ -11,7 +11,10 @@ const GROUPS: [(&str, &[&str]); 7] = [
         "Use topics and records",
         &["topic", "produce", "consume", "sql", "group", "schema", "table", "share", "streams", "txn"],
     ),
-    ("Check and troubleshoot", &["doctor", "health", "debug", "generate", "client-metrics", "bench"]),
+    (
+        "Check and troubleshoot",
+        &["doctor", "client", "health", "debug", "generate", "client-metrics", "bench"],
+    ),
     ("Operate a cluster", &["cluster", "config", "broker", "partition", "feature", "storage", "remote"]),
     (
         "Control access",

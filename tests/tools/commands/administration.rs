@@ -57,7 +57,7 @@ fn a_group_shows_its_lag_and_the_owner_of_each_partition() {
     let mut group = Value::Null;
     until("the member has its partition", || {
         group = items(&fixture, "group describe billing")[0].take();
-        group["offsets"][0]["member"].is_string()
+        group["offsets"][0]["member"].is_string() && group["offsets"][1]["progress"] == "unsubscribed"
     });
     let text = run(&fixture, "group describe billing");
     end(member);
@@ -68,6 +68,7 @@ fn a_group_shows_its_lag_and_the_owner_of_each_partition() {
     );
     let unowned = json!({
         "topic": "orders", "partition": 0, "committed": 1, "end": 3, "lag": 2, "member": null, "client": null, "host": null,
+        "progress": "unsubscribed", "lost": 0,
     });
     assert_eq!(group["offsets"][1], unowned);
     assert!(text.contains(", lag 2\n") && text.contains("COMMITTED"), "{text}");
@@ -89,10 +90,11 @@ fn time_lag_is_found_in_large_batches_and_behind_deleted_records() {
     }
     run(&fixture, "group seek billing --to start --topic a --topic b --topic c --topic trimmed --yes");
     run(&fixture, "topic trim trimmed --before 1 --yes");
+    until("the loss is seen", || items(&fixture, "group lag billing")[0]["lost"] == 1);
     let partitions = items(&fixture, "group lag billing --partitions");
     let hours =
         partitions.as_array().unwrap().iter().map(|it| it["behind_seconds"].as_u64().unwrap() / 3_600);
-    assert_eq!(hours.collect::<Vec<_>>(), [1, 2, 3, 4], "{partitions}");
+    assert_eq!(hours.collect::<Vec<_>>(), [4, 1, 2, 3], "{partitions}");
 }
 
 #[test]

@@ -88,28 +88,58 @@ fn min_isr_above_the_replication_factor_raises_no_alarm() {
 }
 
 #[test]
-fn a_group_without_members_is_a_warning() {
-    let fixture = Fixture::new(&[]);
-    fixture.stdout_of(&["topic", "create", "orders"]);
-    fixture.stdout_of(&["produce", "orders", "--value", "1", "--timestamp", "3h ago"]);
-    fixture.stdout_of(&["group", "seek", "billing", "--to", "start", "--topic", "orders", "--yes"]);
-    let (found, code) = await_finding(&fixture.address(), "KafkaGroupAbandoned");
-    assert_eq!(found["subject"], "group billing");
-    assert_eq!(found["finding"], "Group billing is 1 record and 3h behind and has no members");
-    assert_eq!(code, Some(0));
-    apply_remedy(&fixture.address(), &found);
-    assert_eq!(doctor(&fixture.address()), (Vec::new(), Some(0)));
-}
-
-#[test]
-fn a_group_with_members_that_commits_nothing_has_failed() {
+fn a_group_that_moved_to_another_topic_raises_no_alarm() {
     let fixture = Fixture::new(&[]);
     fixture.stdout_of(&["topic", "create", "orders", "other"]);
     fixture.stdout_of(&["produce", "orders", "--value", "1", "--timestamp", "3h ago"]);
     fixture.stdout_of(&["group", "seek", "billing", "--to", "start", "--topic", "orders", "--yes"]);
     let member = fixture.tool(&["consume", "other", "--group", "billing", "--follow"]).spawn();
-    assert_eq!(await_finding(&fixture.address(), "KafkaGroupStandsStill").1, Some(1));
+    until("the member has joined", || {
+        fixture.stdout_of(&["group", "describe", "billing"]).contains("unsubscribed")
+    });
+    assert_eq!(doctor(&fixture.address()), (Vec::new(), Some(0)));
     end(member);
+}
+
+#[test]
+fn lost_records_are_reported_first_and_after_the_group_has_moved_on() {
+    let fixture = Fixture::new(&[]);
+    fixture.stdout_of(&["topic", "create", "a", "orders"]);
+    fixture.tool(&["produce", "orders"]).stdin("x\n".repeat(10)).succeeds();
+    fixture.stdout_of(&[
+        "group", "seek", "billing", "--to", "start", "--topic", "a", "--topic", "orders", "--yes",
+    ]);
+    fixture.stdout_of(&["topic", "trim", "orders", "--before", "7", "--yes"]);
+    let worst = || {
+        let lag: Value =
+            serde_json::from_str(&fixture.stdout_of(&["group", "lag", "--partitions", "-o", "json"]))
+                .unwrap();
+        ["topic", "progress", "lost"].map(|key| lag["items"][0][key].to_string().replace('"', ""))
+    };
+    until("the loss is seen", || worst() == ["orders", "lost", "7"]);
+    fixture.stdout_of(&["group", "seek", "billing", "--to", "end", "--yes"]);
+    until("the group has moved on", || worst() == ["orders", "reading", "7"]);
+    let (found, code) = await_finding(&fixture.address(), "KafkaGroupLostRecords");
+    assert_eq!(
+        (found["finding"].as_str(), code),
+        (Some("Group billing lost 7 records of orders-0 to retention"), Some(0))
+    );
+}
+
+#[test]
+fn a_refused_client_is_listed_first_and_its_id_stays_text() {
+    let fixture = Fixture::new(&[]);
+    fixture.stdout_of(&["topic", "create", "photos", "--set", "cleanup.policy=compact"]);
+    assert_eq!(
+        fixture.tool(&["produce", "photos", "--value", "x", "-X", "client.id=up\x1b[2Jloader"]).run().code,
+        Some(1)
+    );
+    let list = fixture.stdout_of(&["client", "list"]);
+    let first = list.lines().nth(1).unwrap();
+    assert!(
+        first.contains("loader") && first.ends_with("invalid_record photos") && !list.contains('\x1b'),
+        "{list}"
+    );
 }
 
 #[test]

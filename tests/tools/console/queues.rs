@@ -24,16 +24,18 @@ fn json_of(broker: &BrokerProcess, args: &[&str]) -> Value {
 }
 
 /// Checks every place that shows lag. Unless it is 0, the next record is an hour old.
-fn assert_lag(broker: &BrokerProcess, console: &Console, lag: i64) {
+fn assert_lag(broker: &BrokerProcess, console: &Console, lag: i64, is_trimmed: bool) {
     let is_age = |seconds: f64| if lag == 0 { seconds == 0.0 } else { (3_600.0..7_200.0).contains(&seconds) };
     let samples = Samples::parse(&http::get(broker.metrics_address().unwrap(), "/metrics").body);
     let (listed, topics) = (json_of(broker, &["group", "lag"]), console.get("/topics"));
-    let doctor = broker.ottla(&["doctor"]).run().stdout;
     for (index, (group, topic, _)) in GROUPS.into_iter().enumerate() {
         let item = &listed["items"][index];
         assert_eq!((&item["group"], &item["lag"]), (&json!(group), &json!(lag)), "{listed}");
         assert!(is_age(item["behind_seconds"].as_f64().unwrap()), "{listed}");
-        assert_eq!(doctor.contains(&format!("Group {group} is {lag} records")), lag > 0, "{doctor}");
+        // Old timestamps alone are no finding, but their deletion is.
+        tests::wait::until("the doctor has sampled the group", || {
+            broker.ottla(&["doctor"]).run().stdout.contains(&format!("Group {group} lost")) == is_trimmed
+        });
 
         let labels = [("consumergroup", group), ("topic", topic), ("partition", "0")];
         assert_eq!(samples.value("kafka_consumergroup_lag", &labels), lag as f64, "{group}");
@@ -59,12 +61,12 @@ fn backlog_of_any_group_is_shown_until_its_records_are_deleted() {
         broker.ottla(&["produce", topic, "--timestamp", "1h ago"]).stdin("job\n".repeat(50)).succeeds();
         broker.ottla(&["consume", topic, option, group, "-n", "1"]).succeeds();
     }
-    assert_lag(&broker, &console, 49);
+    assert_lag(&broker, &console, 49, false);
     for (before, lag) in [("30", 20), ("end", 0)] {
         for (_, topic, _) in GROUPS {
             broker.ottla(&["topic", "trim", topic, "--before", before, "--yes"]).succeeds();
         }
-        assert_lag(&broker, &console, lag);
+        assert_lag(&broker, &console, lag, true);
     }
     let partition = &json_of(&broker, &["group", "lag", "billing", "--partitions"])["items"][0];
     assert_eq!((&partition["committed"], &partition["end"]), (&json!(1), &json!(50)));

@@ -199,12 +199,16 @@ checks! {
         );
     MOVE_STALLED = "KafkaMoveStalled", Warning, Partitions,
         "Check the logs and disks of this broker and the partition's leader, the network between them, and the leader's leader.replication.throttled.rate. `ottla partition moves` lists the moves.";
+    THROTTLE_FORGOTTEN = "KafkaThrottleForgotten", Warning, Partitions,
+        "Run `ottla config unset topic:TOPIC leader.replication.throttled.replicas follower.replication.throttled.replicas`.";
     RACK_VIOLATION = "KafkaRackViolation", Warning, Partitions,
         "Run `ottla partition balance --wait`, or enable self-balancing.";
     LEADERSHIP_UNEVEN = "KafkaLeadershipUneven", Warning, Partitions,
         "Run `ottla partition balance --wait`, or enable self-balancing.";
     MIN_ISR_TOO_HIGH = "KafkaMinIsrTooHigh", Warning, Partitions,
         "Add a replica with `ottla partition move TOPIC --replicas FACTOR`, or run `ottla config set topic:TOPIC min.insync.replicas=COUNT`.";
+    TOO_FEW_REPLICAS = "KafkaTooFewReplicas", Warning, Partitions,
+        "Set default.replication.factor for new topics, and run `ottla partition move TOPIC --replicas FACTOR`.";
     INTERNAL_TOPIC_REPLICAS = "KafkaInternalTopicReplicas", Warning, Partitions,
         "Add replicas with `ottla partition move TOPIC --replicas FACTOR`.";
 
@@ -231,6 +235,8 @@ checks! {
             "1m",
             "The disk of {{ $labels.log_dir }} of {{ $labels.instance }} hangs or is very slow"
         );
+    DISK_SLOW = "KafkaDiskSlow", Warning, Disks,
+        "Check the device, its I/O limits, and other programs that use it. Writes with acks=all wait for the slowest in-sync replica.";
     DISK_SPACE_LOW = "KafkaDiskFillsUp", Warning, Disks,
         "Enlarge the volume, or limit large topics with `ottla config set topic:TOPIC retention.bytes=BYTES`.",
         alert(
@@ -262,22 +268,55 @@ checks! {
             "The bucket of cluster {{ $labels.kafka_cluster }} has {{ $value }} unknown objects"
         );
 
-    GROUP_BEHIND = "KafkaGroupFarBehind", Warning, Clients,
-        "Add consumers, or find what slows them down; `ottla group lag GROUP --partitions --sample 10s` shows their rate.",
+    GROUP_LOST_RECORDS = "KafkaGroupLostRecords", Warning, Clients,
+        "Have the records sent again if they matter. To lose no more, speed up the consumers, or raise the topic's retention.ms and retention.bytes.",
         alert(
-            "max by (kafka_cluster, consumergroup, topic) (ottla_group_lag_seconds) > 600",
+            "max by (kafka_cluster, consumergroup, topic) (ottla_group_lost_records) > 0",
+            "0m",
+            "Group {{ $labels.consumergroup }} lost {{ $value }} records of {{ $labels.topic }} to retention"
+        );
+    GROUP_RECORDS_EXPIRING = "KafkaUnreadRecordsExpire", Degraded, Clients,
+        "Keep the records with `ottla config set topic:TOPIC retention.ms=-1 retention.bytes=-1` until the group has caught up, if the disks have room.",
+        alert(
+            "max by (kafka_cluster, consumergroup, topic) (ottla_group_partitions{state=\"expiring\"}) > 0",
+            "2m",
+            "Retention will soon delete records of {{ $labels.topic }} that group {{ $labels.consumergroup }} has not read"
+        );
+    GROUP_BEHIND = "KafkaGroupFarBehind", Warning, Clients,
+        "Find what slows its consumers down; `ottla group lag GROUP --partitions --sample 10s` shows their rates.",
+        alert(
+            "max by (kafka_cluster, consumergroup, topic) (ottla_group_lag_seconds) > 600 unless on (kafka_cluster, consumergroup, topic) (ottla_group_partitions unless on (kafka_cluster, consumergroup, topic) ottla_group_partitions{state=\"behind\"})",
             "10m",
             "Group {{ $labels.consumergroup }} is {{ $value | humanizeDuration }} behind on {{ $labels.topic }}"
         );
     GROUP_STALLED = "KafkaGroupStandsStill", Degraded, Clients,
-        "Look for a record that its consumers fail on; `ottla group describe GROUP`, or `ottla share describe GROUP` for a share group, shows its members.",
+        "`ottla doctor` names the partition, its consumer, and the record or transaction that it waits at.",
         alert(
-            "sum by (kafka_cluster, consumergroup, topic) (kafka_consumergroup_lag unless ottla_group_lag_seconds == 0) > 0 and sum by (kafka_cluster, consumergroup, topic) (changes(kafka_consumergroup_current_offset[15m])) == 0",
+            "sum by (kafka_cluster, consumergroup, topic) (kafka_consumergroup_lag unless ottla_group_lag_seconds == 0) > 0 and on (kafka_cluster, consumergroup, topic) (ottla_group_partitions{state=~\"stuck|blocked|stopped\"} or (sum by (kafka_cluster, consumergroup, topic) (changes(kafka_consumergroup_current_offset[15m])) == 0 unless on (kafka_cluster, consumergroup, topic) ottla_group_partitions))",
             "15m",
-            "Group {{ $labels.consumergroup }} has {{ $value }} unread records in {{ $labels.topic }} and commits nothing"
+            "Group {{ $labels.consumergroup }} has {{ $value }} unread records in {{ $labels.topic }}, and an offset that does not move"
         );
     GROUP_ABANDONED = "KafkaGroupAbandoned", Warning, Clients,
-        "Start its consumers, or run `ottla group delete GROUP` if it is no longer needed.";
+        "Start its consumers. If the group is no longer needed, run `ottla group delete GROUP`.";
+    GROUP_REBALANCING = "KafkaGroupKeepsRebalancing", Warning, Clients,
+        "Check whether the client crashes, or takes longer than its max.poll.interval.ms between polls. Raise that, or lower max.poll.records.";
+    CLIENT_REFUSED = "KafkaClientsRefused", Warning, Clients,
+        "`ottla doctor` names the clients and the fix.",
+        alert(
+            "sum by (kafka_cluster, reason) (increase(ottla_client_troubles_total{reason=~\"batch_too_large|invalid_.*|denied|unsupported_version|join_refused|fenced\"}[5m])) > 0",
+            "10m",
+            "Cluster {{ $labels.kafka_cluster }} keeps refusing requests: {{ $labels.reason }}"
+        );
+    TIMESTAMPS_EXPIRED = "KafkaTimestampsExpired", Warning, Clients,
+        "Make the producer send current timestamps, in milliseconds, or run `ottla config set topic:TOPIC message.timestamp.type=LogAppendTime`.";
+    TOPIC_MISSPELLED = "KafkaTopicMisspelled", Warning, Clients,
+        "If it is a typo, correct the client, and move the records with `ottla topic copy`. Then run `ottla topic delete TOPIC`.";
+    CLIENT_THROTTLED = "KafkaClientThrottled", Warning, Clients,
+        "Unless that is intended, raise or delete the quota that `ottla quota list` shows.";
+    CONNECTIONS_LEAK = "KafkaConnectionsRunOut", Warning, Clients,
+        "Make the application reuse or close its clients, and restart it.";
+    PRODUCERS_LEAK = "KafkaProducersLeak", Warning, Clients,
+        "Make the application reuse one producer. Brokers remember each one for producer.id.expiration.ms.";
     TRANSACTION_HANGING = "KafkaTransactionOpen", Degraded, Clients,
         "If its producer is gone, run `ottla txn abort TOPIC --producer ID`; `ottla txn list` shows open transactions.",
         alert(
@@ -322,7 +361,7 @@ checks! {
     ACL_MATCHES_NOBODY = "KafkaAclMatchesNobody", Warning, Clients,
         "Fix the cause, or replace the ACLs that `ottla acl list` shows for PRINCIPAL.";
     AUTHENTICATION_FAILURES = "KafkaLoginsFail", Warning, Clients,
-        "The broker's log names each client and the reason.",
+        "`ottla client list` names each client and the reason.",
         alert(
             "rate(kafka_server_socket_server_metrics_failed_authentication_total[10m]) > 0.1",
             "10m",

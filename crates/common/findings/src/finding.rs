@@ -81,6 +81,12 @@ impl Finding {
         self.severity != Severity::Warning
     }
 
+    /// Replaces the check's remedy with one that fits the cause.
+    #[must_use]
+    pub fn with_remedy(self, remedy: impl Into<String>) -> Self {
+        Self { remedy: remedy.into(), ..self }
+    }
+
     /// Keeps only the remedy's first sentence, and so drops a last resort that would be refused or that the facts do not justify.
     pub fn without_last_resort(mut self) -> Self {
         if let Some(end) = self.remedy.find(". ") {

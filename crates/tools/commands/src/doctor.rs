@@ -13,10 +13,10 @@ use super::common::{Common, Session};
 use super::ui::{Column, Failure, Outcome, col, escape};
 use super::words::plural;
 
-const HELP: &str = "Checks controllers, brokers, partitions, disks, listeners, certificates, topic settings, groups and transactions.\n\n\
+const HELP: &str = "Checks controllers, brokers, partitions, disks, listeners, certificates, topic settings, groups, transactions and clients.\n\n\
     The exit code is 1 if something has failed. Warnings do not change it.";
 /// A node that takes longer to answer a small request is reported as unresponsive.
-const PROBE_TIMEOUT: Duration = Duration::from_secs(5);
+pub(crate) const PROBE_TIMEOUT: Duration = Duration::from_secs(5);
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 #[derive(Args, Debug)]

@@ -12,6 +12,7 @@ mod acl;
 mod balance;
 mod broker;
 mod client_metrics;
+mod clients;
 mod cluster;
 mod config;
 mod controllers;
@@ -60,7 +61,7 @@ use ui::Output;
 pub use ui::{Column, Failure, Outcome, col, escape};
 pub use words::with_units;
 
-const NOUNS: [&str; 31] = [
+const NOUNS: [&str; 32] = [
     "topic",
     "produce",
     "consume",
@@ -82,6 +83,7 @@ const NOUNS: [&str; 31] = [
     "logout",
     "token",
     "quota",
+    "client",
     "partition",
     "txn",
     "share",
@@ -126,6 +128,7 @@ pub fn run(noun: &'static str, arguments: impl IntoIterator<Item = OsString>) ->
         "logout" => verb(noun, &arguments, login::run_logout),
         "whoami" => verb(noun, &arguments, role::who_am_i),
         "token" => verbs(noun, &arguments, token::run),
+        "client" => verbs(noun, &arguments, clients::run),
         "quota" => verbs(noun, &arguments, quota::run),
         "partition" => verbs(noun, &arguments, partition::run),
         "txn" => verbs(noun, &arguments, txn::run),
@@ -170,6 +173,7 @@ pub fn command(noun: &str) -> Option<Command> {
         "logout" => login::LogoutArgs::augment_args(command),
         "whoami" => role::PlainArgs::augment_args(command),
         "token" => token::TokenVerb::augment_subcommands(command),
+        "client" => clients::ClientVerb::augment_subcommands(command),
         "quota" => quota::QuotaVerb::augment_subcommands(command),
         "partition" => partition::PartitionVerb::augment_subcommands(command),
         "txn" => txn::TxnVerb::augment_subcommands(command),

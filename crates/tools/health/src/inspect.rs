@@ -17,7 +17,9 @@ pub async fn inspect(cluster: &Arc<Cluster>, snapshot: &Snapshot, timeout: Durat
     let mut findings = rules::evaluate(snapshot);
     findings.extend(rules::uneven_leadership(snapshot));
     findings.extend(snapshot.skipped.iter().map(|(what, reason)| skipped(what, reason)));
-    findings.extend(listeners::inspect(cluster, snapshot, timeout).await);
+    let mut diagnosis = Box::pin(crate::diagnose(cluster, snapshot, timeout)).await;
+    findings.append(&mut diagnosis.findings);
+    findings.extend(listeners::inspect(cluster, snapshot, &diagnosis, timeout).await);
     let topics: Vec<&Topic> = snapshot.metadata.topics.iter().collect();
     match snapshot::min_isr(cluster, &topics, timeout).await {
         Ok(min_isr) => findings.extend(rules::topic_settings(snapshot, &min_isr)),
@@ -26,7 +28,9 @@ pub async fn inspect(cluster: &Arc<Cluster>, snapshot: &Snapshot, timeout: Durat
     // Every group would wait for the timeout.
     if snapshot.unreachable.is_empty() {
         findings.extend(
-            clients::groups(cluster, snapshot, timeout).await.unwrap_or_else(|e| vec![skipped("groups", &e)]),
+            clients::groups(cluster, snapshot, &diagnosis, timeout)
+                .await
+                .unwrap_or_else(|e| vec![skipped("groups", &e)]),
         );
         let transactions = within(timeout, clients::transactions(cluster)).await;
         findings.extend(transactions.unwrap_or_else(|error| vec![skipped("transactions", &error)]));

@@ -6,14 +6,20 @@
 //! Snapshot::collect (Kafka protocol) ──▶ rules (pure) ──▶ findings ◀── inspect (slow checks, doctor only)
 //!    ▲                                                      └──▶ by_cause (pure) ──▶ problems
 //! NodeReport: findings that only a broker itself can make
+//!
+//! evidence: clients, groups and resources ──▶ diagnose (pure rules) ──▶ findings that name a client
 //! ```
 //!
-//! Everything is read through the Kafka protocol, so the checks also work on Apache Kafka, which sends no [`NodeReport`].
+//! Everything is read through the Kafka protocol, so the checks also work on Apache Kafka, which sends no [`NodeReport`]
+//! and no [`evidence`].
 
+mod diagnose;
+pub mod evidence;
 mod inspect;
 mod rules;
 mod snapshot;
 
+pub use diagnose::{Diagnosis, diagnose};
 pub use findings::{Area, Check, Finding, NodeReport, Severity, VOTER_SILENCE_MAX_MS, alert_rules, checks};
 pub use inspect::inspect;
 pub use rules::{

@@ -224,20 +224,41 @@ groups:
           action: "Review `ottla remote list-unknown`. If no other cluster uses these objects, run `ottla remote delete-unknown`."
   - name: ottla-clients
     rules:
+      - alert: KafkaGroupLostRecords
+        expr: "max by (kafka_cluster, consumergroup, topic) (ottla_group_lost_records) > 0"
+        for: 0m
+        labels: {severity: warning}
+        annotations:
+          summary: "Group {{ $labels.consumergroup }} lost {{ $value }} records of {{ $labels.topic }} to retention"
+          action: "Have the records sent again if they matter. To lose no more, speed up the consumers, or raise the topic's retention.ms and retention.bytes."
+      - alert: KafkaUnreadRecordsExpire
+        expr: "max by (kafka_cluster, consumergroup, topic) (ottla_group_partitions{state=\"expiring\"}) > 0"
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "Retention will soon delete records of {{ $labels.topic }} that group {{ $labels.consumergroup }} has not read"
+          action: "Keep the records with `ottla config set topic:TOPIC retention.ms=-1 retention.bytes=-1` until the group has caught up, if the disks have room."
       - alert: KafkaGroupFarBehind
-        expr: "max by (kafka_cluster, consumergroup, topic) (ottla_group_lag_seconds) > 600"
+        expr: "max by (kafka_cluster, consumergroup, topic) (ottla_group_lag_seconds) > 600 unless on (kafka_cluster, consumergroup, topic) (ottla_group_partitions unless on (kafka_cluster, consumergroup, topic) ottla_group_partitions{state=\"behind\"})"
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: "Group {{ $labels.consumergroup }} is {{ $value | humanizeDuration }} behind on {{ $labels.topic }}"
-          action: "Add consumers, or find what slows them down; `ottla group lag GROUP --partitions --sample 10s` shows their rate."
+          action: "Find what slows its consumers down; `ottla group lag GROUP --partitions --sample 10s` shows their rates."
       - alert: KafkaGroupStandsStill
-        expr: "sum by (kafka_cluster, consumergroup, topic) (kafka_consumergroup_lag unless ottla_group_lag_seconds == 0) > 0 and sum by (kafka_cluster, consumergroup, topic) (changes(kafka_consumergroup_current_offset[15m])) == 0"
+        expr: "sum by (kafka_cluster, consumergroup, topic) (kafka_consumergroup_lag unless ottla_group_lag_seconds == 0) > 0 and on (kafka_cluster, consumergroup, topic) (ottla_group_partitions{state=~\"stuck|blocked|stopped\"} or (sum by (kafka_cluster, consumergroup, topic) (changes(kafka_consumergroup_current_offset[15m])) == 0 unless on (kafka_cluster, consumergroup, topic) ottla_group_partitions))"
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "Group {{ $labels.consumergroup }} has {{ $value }} unread records in {{ $labels.topic }} and commits nothing"
-          action: "Look for a record that its consumers fail on; `ottla group describe GROUP`, or `ottla share describe GROUP` for a share group, shows its members."
+          summary: "Group {{ $labels.consumergroup }} has {{ $value }} unread records in {{ $labels.topic }}, and an offset that does not move"
+          action: "`ottla doctor` names the partition, its consumer, and the record or transaction that it waits at."
+      - alert: KafkaClientsRefused
+        expr: "sum by (kafka_cluster, reason) (increase(ottla_client_troubles_total{reason=~\"batch_too_large|invalid_.*|denied|unsupported_version|join_refused|fenced\"}[5m])) > 0"
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Cluster {{ $labels.kafka_cluster }} keeps refusing requests: {{ $labels.reason }}"
+          action: "`ottla doctor` names the clients and the fix."
       - alert: KafkaTransactionOpen
         expr: "kafka_server_transaction_coordinator_metrics_active_transaction_total_time_max > 900000"
         for: 5m
@@ -279,7 +300,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Clients fail to authenticate on listener {{ $labels.listener }} of {{ $labels.instance }}"
-          action: "The broker's log names each client and the reason."
+          action: "`ottla client list` names each client and the reason."
       - alert: KafkaCertificateEnds
         expr: "ottla_certificate_expiry_timestamp_seconds - time() < 30 * 24 * 3600"
         for: 1h

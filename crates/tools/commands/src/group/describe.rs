@@ -17,11 +17,12 @@ pub(crate) struct DescribeArgs {
     pub(crate) common: Common,
 }
 
+const PARTITIONS_SHOWN: usize = 4;
 const GROUPS: &[Column] = &[col("GROUP", "group"), col("LAG", "lag")];
 const MEMBERS: &[Column] = &[
     col("CLIENT", "client"),
     col("HOST", "host"),
-    col("PARTITIONS", "partitions"),
+    col("PARTITIONS", "assignment"),
     col("MEMBER", "member"),
     wide("INSTANCE", "instance"),
     wide("TOPICS", "topics"),
@@ -32,6 +33,8 @@ const OFFSETS: &[Column] = &[
     col("COMMITTED", "committed"),
     col("END", "end"),
     col("LAG", "lag"),
+    col("PROGRESS", "progress"),
+    wide("LOST", "lost"),
     wide("CLIENT", "client"),
     col("HOST", "host"),
     col("MEMBER", "member"),
@@ -72,6 +75,9 @@ fn heading(group: &GroupDescription, offsets: &Offsets) -> String {
     if let Some(lag) = offsets.lag.filter(|_| !offsets.rows.is_empty()) {
         text.push_str(&format!(", lag {}", count(lag.unsigned_abs())));
     }
+    if let lost @ 1.. = offsets.rows.iter().filter_map(|row| row["lost"].as_u64()).sum() {
+        text.push_str(&format!(", {} lost to retention", count(lost)));
+    }
     text
 }
 
@@ -91,13 +97,20 @@ fn item(group: &GroupDescription, members: &[Value], offsets: &Offsets) -> Value
 }
 
 fn member(member: &GroupMember) -> Value {
-    let assigned = member.assigned.iter().map(|(topic, partition)| format!("{topic}-{partition}"));
+    let assigned: Vec<_> =
+        member.assigned.iter().map(|(topic, partition)| format!("{topic}-{partition}")).collect();
+    // The table of offsets has the rest.
+    let assignment = match assigned.split_at_checked(PARTITIONS_SHOWN) {
+        Some((first, rest @ [_, ..])) => json!(format!("{} and {} more", first.join(","), rest.len())),
+        _ => json!(assigned),
+    };
     json!({
         "member": member.member_id,
         "instance": member.instance_id,
         "client": member.client_id,
         "host": member.host.trim_start_matches('/'),
         "topics": member.topics,
-        "partitions": assigned.collect::<Vec<_>>(),
+        "partitions": assigned,
+        "assignment": assignment,
     })
 }

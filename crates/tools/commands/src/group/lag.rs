@@ -3,12 +3,15 @@
 //! Time lag is the age of the first record that the group has not committed. The time to catch up comes from two samples: the rate at
 //! which the group reads, less the rate at which records are written.
 
+use std::collections::HashMap;
 use std::time::Duration;
 
 use clap::Args;
 use client::ClientError;
 use client::admin::{Wait, groups};
 use client::lag::{Backlog, PartitionBacklog, PartitionLag, backlogs};
+use diagnosis::progress::{Partition, State};
+use health::evidence::{States, add_progress, urgency};
 use serde_json::{Value, json};
 
 use crate::common::{Common, Session};
@@ -17,7 +20,7 @@ use crate::words::{parse_span, span};
 
 #[derive(Args, Debug)]
 pub(crate) struct LagArgs {
-    /// The groups to show [default: all that have committed offsets]
+    /// The groups to show [default: all that have committed offsets or assigned partitions]
     #[arg(value_name = "GROUP")]
     groups: Vec<String>,
     /// Count only the partitions of this topic
@@ -44,6 +47,8 @@ const COLUMNS: &[Column] = &[
     col("LAG", "lag"),
     col("BEHIND", "behind"),
     col("PARTITIONS-BEHIND", "partitions_behind"),
+    col("PROGRESS", "progress"),
+    col("LOST", "lost"),
 ];
 const SAMPLED: &[Column] = &[
     col("GROUP", "group"),
@@ -52,7 +57,9 @@ const SAMPLED: &[Column] = &[
     col("READS/S", "reads_per_second"),
     col("WRITES/S", "writes_per_second"),
     col("CAUGHT-UP-IN", "caught_up_in"),
+    col("PROGRESS", "progress"),
 ];
+/// The last two columns need a sample.
 const PARTITIONS: &[Column] = &[
     col("GROUP", "group"),
     col("TOPIC", "topic"),
@@ -61,6 +68,10 @@ const PARTITIONS: &[Column] = &[
     col("END", "end"),
     col("LAG", "lag"),
     col("BEHIND", "behind"),
+    col("PROGRESS", "progress"),
+    col("LOST", "lost"),
+    col("READS/S", "reads_per_second"),
+    col("WRITES/S", "writes_per_second"),
 ];
 
 pub(super) async fn run(session: &Session, args: &LagArgs) -> Result<Outcome, Failure> {
@@ -83,6 +94,7 @@ pub(super) async fn run(session: &Session, args: &LagArgs) -> Result<Outcome, Fa
     }
     let (mut items, mut failures, mut is_late) = (Vec::new(), Vec::new(), false);
     let measured = measure(session, &names, args).await;
+    let states = super::offsets::states(session, &names).await;
     for (at, (name, lag)) in names.iter().zip(measured).enumerate() {
         let lag = match lag {
             Ok(lag) => lag,
@@ -91,7 +103,18 @@ pub(super) async fn run(session: &Session, args: &LagArgs) -> Result<Outcome, Fa
                 continue;
             }
         };
+        let mut known: Vec<_> = states
+            .of_group(name)
+            .filter(|it| args.topic.as_ref().is_none_or(|topic| it.topic == *topic))
+            .collect();
         if lag.partitions.is_empty() {
+            known.retain(|it| it.state == State::Uncommitted);
+            // A limit on an unknown lag must not pass.
+            is_late |= (args.max_lag.is_some() || args.max_time.is_some())
+                && !args.groups.is_empty()
+                && !known.is_empty();
+        }
+        if lag.partitions.is_empty() && known.is_empty() {
             if !args.groups.is_empty() {
                 let scope = args.topic.as_ref().map(|topic| format!(" in {topic}")).unwrap_or_default();
                 let message = format!("group {name} has no committed offsets{scope}");
@@ -104,15 +127,16 @@ pub(super) async fn run(session: &Session, args: &LagArgs) -> Result<Outcome, Fa
         }
         is_late |= args.max_lag.is_some_and(|max| lag.records() > max)
             || args.max_time.is_some_and(|max| lag.seconds() > max.as_secs());
+        let sample = args.sample.and_then(|time| Some((before.get(at)?, time)));
         if args.partitions {
-            items.extend(lag.partitions.iter().map(|partition| partition_item(name, partition)));
+            items.extend(partition_items(name, &lag, sample, &states, &known));
         } else {
-            let sample = args.sample.and_then(|time| Some((before.get(at)?, time)));
-            items.push(group_item(name, &lag, sample));
+            items.push(group_item(name, &lag, sample, known));
         }
     }
     let columns = match (args.partitions, args.sample) {
-        (true, _) => PARTITIONS,
+        (true, Some(_)) => PARTITIONS,
+        (true, None) => &PARTITIONS[..PARTITIONS.len() - 2],
         (false, Some(_)) => SAMPLED,
         (false, None) => COLUMNS,
     };
@@ -130,6 +154,44 @@ async fn measure(session: &Session, names: &[&str], args: &LagArgs) -> Vec<Resul
     lags
 }
 
+/// Returns a row for each partition that has a commit or is among the `known` ones without, the worst first.
+fn partition_items(
+    group: &str,
+    lag: &Backlog,
+    sample: Option<(&Backlog, Duration)>,
+    states: &States,
+    known: &[&Partition],
+) -> Vec<Value> {
+    let before: HashMap<_, _> = sample
+        .iter()
+        .flat_map(|(before, _)| before.positions())
+        .map(|it| ((&it.topic, it.partition), it))
+        .collect();
+    let mut uncommitted: std::collections::BTreeMap<_, _> = known
+        .iter()
+        .filter(|it| it.state == State::Uncommitted)
+        .map(|it| ((&it.topic, it.partition), *it))
+        .collect();
+    let mut rows = Vec::new();
+    for backlog in &lag.partitions {
+        let (now, mut item) = (&backlog.position, partition_item(group, backlog));
+        uncommitted.remove(&(&now.topic, now.partition));
+        if let Some((then, (_, time))) = before.get(&(&now.topic, now.partition)).zip(sample) {
+            let rate = |offsets: i64| json!(offsets as f64 / time.as_secs_f64().max(0.001));
+            item["reads_per_second"] = rate(now.committed.saturating_sub(then.committed));
+            item["writes_per_second"] = rate(now.end - then.end);
+        }
+        rows.push((states.get(group, &now.topic, now.partition), item));
+    }
+    for it in uncommitted.into_values() {
+        let item = json!({ "group": group, "topic": it.topic, "partition": it.partition, "committed": null, "end": it.next + it.records, "lag": null });
+        rows.push((Some(it), item));
+    }
+    rows.sort_by_key(|(state, _)| urgency(*state));
+    rows.iter_mut().for_each(|(state, item)| add_progress(item, *state));
+    rows.into_iter().map(|(_, item)| item).collect()
+}
+
 fn partition_item(group: &str, backlog: &PartitionBacklog) -> Value {
     let partition = &backlog.position;
     let seconds = partition.behind_ms.unsigned_abs() / 1_000;
@@ -145,7 +207,12 @@ fn partition_item(group: &str, backlog: &PartitionBacklog) -> Value {
     })
 }
 
-fn group_item(group: &str, lag: &Backlog, sample: Option<(&Backlog, Duration)>) -> Value {
+fn group_item(
+    group: &str,
+    lag: &Backlog,
+    sample: Option<(&Backlog, Duration)>,
+    states: Vec<&Partition>,
+) -> Value {
     let mut item = json!({
         "group": group,
         "lag": lag.records(),
@@ -154,7 +221,12 @@ fn group_item(group: &str, lag: &Backlog, sample: Option<(&Backlog, Duration)>) 
         "partitions": lag.partitions.len(),
         "partitions_behind": lag.partitions.iter().filter(|partition| partition.records > 0).count(),
     });
-    if let Some((before, time)) = sample {
+    add_progress(&mut item, states);
+    if lag.partitions.is_empty() {
+        ["lag", "behind_seconds", "behind", "partitions_behind"]
+            .into_iter()
+            .for_each(|key| item[key] = Value::Null);
+    } else if let Some((before, time)) = sample {
         let seconds = time.as_secs_f64().max(0.001);
         let rate = |of: fn(&PartitionLag) -> i64| {
             (lag.positions().map(of).sum::<i64>() - before.positions().map(of).sum::<i64>()) as f64 / seconds

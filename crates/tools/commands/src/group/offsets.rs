@@ -4,17 +4,22 @@ use std::collections::BTreeMap;
 
 use client::admin::groups::{self, GroupDescription, GroupMember, GroupOffset};
 use client::lag::{LogRanges, log_ranges};
+use health::evidence::{Brokers, States, add_progress, urgency};
 use model::ErrorCode;
 use serde_json::{Value, json};
 
 use crate::common::Session;
 use crate::report::{wait, warn_of_gaps};
 
+/// The lag is shown without states rather than late.
+const STATES_TIMEOUT: std::time::Duration = std::time::Duration::from_secs(3);
+
 /// A group's position in the partitions that it has committed or is assigned.
 #[derive(Debug, Default)]
 pub(super) struct Offsets {
     pub(super) rows: Vec<Value>,
-    /// The lag in all partitions with a committed offset. `None` if one of them is unknown.
+    /// The lag in all partitions with a committed offset. `None` if one of them is unknown, or if records wait in
+    /// partitions of which none has a commit.
     pub(super) lag: Option<i64>,
 }
 
@@ -38,9 +43,19 @@ pub(super) async fn read(session: &Session, groups: &[GroupDescription]) -> Vec<
         !log.as_ref().is_err_and(|error| error.code() == Some(ErrorCode::UnknownTopicOrPartition))
     });
     warn_of_gaps(session, "end offsets", logs.values().filter_map(|log| log.as_ref().err()));
-    all.iter()
-        .map(|positions| positions.as_ref().map(|positions| offsets(positions, &logs)).unwrap_or_default())
-        .collect()
+    let states = states(session, &names).await;
+    let offsets = all
+        .iter()
+        .zip(names)
+        .map(|(positions, name)| Some(offsets(name, positions.as_ref()?, &logs, &states)));
+    offsets.map(Option::unwrap_or_default).collect()
+}
+
+/// Asks the coordinators for the states of the groups' partitions. Apache Kafka has none.
+pub(super) async fn states(session: &Session, groups: &[&str]) -> States {
+    let Ok(metadata) = session.cluster.metadata(client::Topics::None).await else { return States::default() };
+    let ids: Vec<_> = metadata.brokers.iter().map(|broker| broker.id).collect();
+    Brokers { cluster: &session.cluster, ids: &ids, timeout: STATES_TIMEOUT }.states(groups).await
 }
 
 fn positions<'a>(group: &'a GroupDescription, committed: &'a [GroupOffset]) -> Positions<'a> {
@@ -54,9 +69,12 @@ fn positions<'a>(group: &'a GroupDescription, committed: &'a [GroupOffset]) -> P
     positions
 }
 
-fn offsets(positions: &Positions<'_>, logs: &LogRanges<'_>) -> Offsets {
+fn offsets(group: &str, positions: &Positions<'_>, logs: &LogRanges<'_>, states: &States) -> Offsets {
     let mut offsets = Offsets { rows: Vec::new(), lag: Some(0) };
-    for (&(topic, partition), &(committed, owner)) in positions {
+    let mut sorted: Vec<_> = positions.iter().collect();
+    sorted.sort_by_cached_key(|((topic, partition), _)| urgency(states.get(group, topic, *partition)));
+    let mut has_records = false;
+    for (&(topic, partition), &(committed, owner)) in sorted {
         let Some(log) = logs.get(&(topic, partition)).map(|log| log.as_ref().ok()) else { continue };
         let end = log.map(|log| log.end);
         let lag = log
@@ -65,7 +83,8 @@ fn offsets(positions: &Positions<'_>, logs: &LogRanges<'_>) -> Offsets {
         if committed.is_some() {
             offsets.lag = offsets.lag.zip(lag).map(|(total, lag)| total.saturating_add(lag));
         }
-        offsets.rows.push(json!({
+        has_records |= log.is_none_or(|log| !log.is_empty());
+        let mut row = json!({
             "topic": topic,
             "partition": partition,
             "committed": committed,
@@ -74,7 +93,12 @@ fn offsets(positions: &Positions<'_>, logs: &LogRanges<'_>) -> Offsets {
             "member": owner.map(|member| &member.member_id),
             "client": owner.map(|member| &member.client_id),
             "host": owner.map(|member| member.host.trim_start_matches('/')),
-        }));
+        });
+        add_progress(&mut row, states.get(group, topic, partition));
+        offsets.rows.push(row);
+    }
+    if has_records && positions.values().all(|(committed, _)| committed.is_none()) {
+        offsets.lag = None;
     }
     offsets
 }

@@ -1,4 +1,4 @@
-//! Checks of groups of every kind, and of transactions.
+//! The checks of groups and transactions that need only the Kafka protocol.
 
 use std::time::Duration;
 
@@ -8,19 +8,17 @@ use client::text::{count, plural, span};
 use client::{ClientError, Cluster, now_ms};
 use model::ErrorCode;
 
-use crate::Finding;
 use crate::snapshot::{Snapshot, within};
+use crate::{Diagnosis, Finding};
 use crate::{checks, rules};
 
-const LAG_MAX_S: u64 = 600;
-/// How long a lagging group is watched for a commit: longer than the default `auto.commit.interval.ms`.
-const PROGRESS_WINDOW: Duration = Duration::from_secs(6);
 /// Time for the coordinator to abort an expired transaction, which Apache Kafka does only periodically.
 const ABORT_GRACE_MS: i64 = 60_000;
 
 pub(super) async fn groups(
     cluster: &Cluster,
     snapshot: &Snapshot,
+    diagnosis: &Diagnosis,
     timeout: Duration,
 ) -> Result<Vec<Finding>, ClientError> {
     let listed = within(timeout, groups::list(cluster, &[])).await?;
@@ -28,31 +26,15 @@ pub(super) async fn groups(
     let wait = Wait::AtMost(timeout);
     let lags = lag::backlogs(cluster, &names, wait).await;
     let mut findings = unmeasured(cluster, snapshot, &names, &lags, wait).await;
-    let mut active = Vec::new();
-    for (group, lag) in listed.iter().zip(lags) {
+    // Without a group's history, old records prove neither that it is stuck nor that it is unused.
+    for (group, lag) in
+        listed.iter().zip(lags).filter(|(group, _)| !diagnosis.groups.contains(&*group.group_id))
+    {
         let Some(lag) = lag.ok().filter(is_far_behind) else { continue };
-        if &*group.group_state == "Empty" {
-            findings.push(finding(checks::GROUP_ABANDONED, &group.group_id, &lag, " and has no members"));
-        } else {
-            active.push((&*group.group_id, lag));
-        }
-    }
-    if active.is_empty() {
-        return Ok(findings);
-    }
-    // Old timestamps alone prove nothing: the group may be replaying history at full speed.
-    tokio::time::sleep(PROGRESS_WINDOW).await;
-    let names: Vec<&str> = active.iter().map(|(name, ..)| *name).collect();
-    let later = lag::backlogs(cluster, &names, wait).await;
-    for ((name, before), after) in active.iter().zip(later) {
-        let Some(after) = after.ok().filter(is_far_behind) else { continue };
-        let is_unmoved =
-            before.positions().map(|it| it.committed).eq(after.positions().map(|it| it.committed));
-        // A share group can finish records while its start offset waits for an earlier one.
-        findings.push(if is_unmoved && after.records() >= before.records() {
-            finding(checks::GROUP_STALLED, name, &after, " and commits nothing")
-        } else {
-            finding(checks::GROUP_BEHIND, name, &after, "")
+        findings.push(match &*group.group_state {
+            "Empty" => finding(checks::GROUP_ABANDONED, &group.group_id, &lag, " and has no members")
+                .without_last_resort(),
+            _ => finding(checks::GROUP_BEHIND, &group.group_id, &lag, ""),
         });
     }
     Ok(findings)
@@ -86,7 +68,7 @@ async fn unmeasured(
 }
 
 fn is_far_behind(lag: &Backlog) -> bool {
-    lag.seconds() >= LAG_MAX_S
+    lag.seconds() >= diagnosis::progress::FAR_BEHIND_MS.unsigned_abs() / 1_000
 }
 
 fn finding(check: &crate::Check, group: &str, lag: &Backlog, suffix: &str) -> Finding {

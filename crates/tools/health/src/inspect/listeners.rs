@@ -8,14 +8,19 @@ use futures_util::future::join_all;
 
 use crate::Finding;
 use crate::checks;
+use crate::diagnose::{CERTIFICATE_WARNING_S, Diagnosis};
 use crate::snapshot::{Snapshot, within};
 
-const CERTIFICATE_WARNING_S: i64 = 30 * 86_400;
-
-pub(super) async fn inspect(cluster: &Cluster, snapshot: &Snapshot, timeout: Duration) -> Vec<Finding> {
+pub(super) async fn inspect(
+    cluster: &Cluster,
+    snapshot: &Snapshot,
+    diagnosis: &Diagnosis,
+    timeout: Duration,
+) -> Vec<Finding> {
     let (options, metadata) = (cluster.options(), &snapshot.metadata);
     let reachable = metadata.brokers.iter().filter(|broker| !snapshot.unreachable.contains_key(&broker.id));
-    let certificates = join_all(reachable.map(|broker| certificate(options, broker))).await;
+    let unreported = reachable.filter(|broker| !diagnosis.certified.contains(&broker.id));
+    let certificates = join_all(unreported.map(|broker| certificate(options, broker))).await;
     let servers = options.bootstrap.iter().map(|server| other_cluster(options, server, metadata, timeout));
     let other_clusters = join_all(servers).await;
     let loopback = metadata.brokers.iter().map(|broker| loopback(options, broker));

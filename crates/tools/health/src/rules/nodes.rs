@@ -12,6 +12,8 @@ use crate::Finding;
 use crate::snapshot::{Quorum, Snapshot};
 use crate::{VOTER_SILENCE_MAX_MS, checks};
 
+const RUNNING_REMEDY: &str = "The controller still counts it as running. If it is at its connection limit, its log names the client with the most \
+    connections. Otherwise check the network and its advertised.listeners.";
 const VOTER_LAG_MAX: i64 = 10_000;
 const FREE_PERCENT_MIN: i64 = 10;
 /// Below this, a disk counts as full on a broker that does not report whether it refuses records.
@@ -84,7 +86,13 @@ pub(super) fn brokers(snapshot: &Snapshot) -> Vec<Finding> {
     }
     for (id, error) in &snapshot.unreachable {
         let message = format!("Broker {id} does not respond: {error}");
-        findings.push(checks::BROKER_UNREACHABLE.finding(subject(*id), message));
+        let finding = checks::BROKER_UNREACHABLE.finding(subject(*id), message);
+        // An active controller would have fenced a broker that is down.
+        findings.push(if matches!(snapshot.quorum, Quorum::Active(_)) {
+            finding.with_remedy(RUNNING_REMEDY)
+        } else {
+            finding
+        });
     }
     for (id, report) in snapshot.brokers.iter().filter_map(|(id, state)| Some((*id, state.report.as_ref()?)))
     {

@@ -108,11 +108,24 @@ pub(crate) fn topic_settings(snapshot: &Snapshot, min_isr: &BTreeMap<String, usi
             );
             let finding = checks::INTERNAL_TOPIC_REPLICAS.finding(name, message);
             findings.push(finding.with("FACTOR", wanted).with("TOPIC", name));
+        } else if replicas < min_isr.min(brokers.len()) {
+            let message = format!(
+                "Topic {name} has {}, fewer than min.insync.replicas={min_isr}: it acknowledges records that fewer brokers have",
+                plural(replicas, "replica")
+            );
+            let factor = (min_isr + 1).min(brokers.len());
+            findings.push(
+                checks::TOO_FEW_REPLICAS.finding(name, message).with("FACTOR", factor).with("TOPIC", name),
+            );
         } else if replicas > 1 && min_isr >= replicas {
             let message = format!(
                 "Topic {name} has {replicas} replicas and min.insync.replicas={min_isr}: restarting one broker stops its producers"
             );
-            let finding = checks::MIN_ISR_TOO_HIGH.finding(name, message);
+            let mut finding = checks::MIN_ISR_TOO_HIGH.finding(name, message);
+            if min_isr >= brokers.len() {
+                finding =
+                    finding.with_remedy("Run `ottla config set topic:TOPIC min.insync.replicas=COUNT`.");
+            }
             findings
                 .push(finding.with("COUNT", replicas - 1).with("FACTOR", min_isr + 1).with("TOPIC", name));
         }

@@ -74,11 +74,12 @@ fn failures_are_named_with_the_most_urgent_first() {
 #[test]
 fn min_isr_above_the_replication_factor_is_no_outage() {
     let min_isr = BTreeMap::from([("orders".to_owned(), 3)]);
-    for (replicas, warnings) in [(&[1][..], 0), (&[1, 2], 1)] {
+    for (replicas, command) in [(&[1][..], "move orders --replicas 2"), (&[1, 2], "min.insync.replicas=1")] {
         let mut snapshot = cluster(&["a", "b"], &[(replicas, replicas)]);
         snapshot.min_isr.clone_from(&min_isr);
         assert_eq!(evaluate(&snapshot), []);
-        assert_eq!(topic_settings(&snapshot, &min_isr).len(), warnings);
+        let [warning] = &topic_settings(&snapshot, &min_isr)[..] else { panic!("one warning") };
+        assert!(warning.remedy.contains(command) && !warning.remedy.contains("--replicas 4"), "{warning:?}");
     }
 }
 

@@ -1,0 +1,84 @@
+//! The limits between an incident and ordinary life. `tests/incidents` stages the incidents with real clients.
+
+use std::sync::Arc;
+
+use diagnosis::clients::{ClientTable, Identity, Occurrence, Reason, Resource};
+use diagnosis::progress::{ABANDONED_MS, Member, Partition};
+
+use super::*;
+
+fn identity(client_id: &str) -> Identity {
+    Identity::new([10, 0, 0, 1].into(), client_id, "alice")
+}
+
+fn group(id: &str, members: &[&str]) -> Group {
+    let member =
+        |id: &&str| Member { client_id: (*id).to_owned(), address: "10.0.0.1".to_owned(), partitions: 1 };
+    Group { id: id.to_owned(), members: members.iter().map(member).collect(), ..Group::default() }
+}
+
+#[test]
+fn a_deployment_is_no_rebalance_storm() {
+    let findings = |members: &[&str], size: usize, departures: u32, gap_s: u32| {
+        let table = ClientTable::default();
+        for number in 0..departures {
+            table.advance(number * gap_s);
+            table.note(
+                &identity("a"),
+                "",
+                Occurrence::new(Reason::LeftGroup, Resource::Group("g"), &"").with_amount(size),
+            );
+        }
+        evaluate(&Facts { clients: table.report(), groups: vec![group("g", members)], ..Facts::default() })
+            .len()
+    };
+    assert_eq!(findings(&["a", "b", "c"], 3, 6, 10), 1);
+    assert_eq!(findings(&["a"; 10], 10, 20, 10), 0, "two deployments of ten members on one host");
+    assert_eq!(findings(&["a"], 10, 9, 10), 0, "scaling down");
+    assert_eq!(findings(&["a", "b"], 2, 4, 300), 0, "a few deployments in a row");
+    assert_eq!(findings(&["a", "b"], 2, 12, 330), 1, "an hour of exceeding the default max.poll.interval.ms");
+}
+
+#[test]
+fn numbered_producers_are_one_leak_but_a_start_is_none() {
+    for (gap_s, expected) in
+        [(1, &["Client producer-* (10.0.0.1) of user alice creates 60 producers a minute"][..]), (0, &[])]
+    {
+        let table = Arc::new(ClientTable::default());
+        for number in 0..60 {
+            table.advance(number * gap_s);
+            table.connect(identity(&format!("producer-{number}"))).created_producer();
+        }
+        table.advance(60);
+        let findings = evaluate(&Facts { clients: table.report(), ..Facts::default() });
+        assert_eq!(findings.iter().map(|it| &it.message).collect::<Vec<_>>(), expected);
+    }
+}
+
+#[test]
+fn only_a_long_unused_group_may_be_deleted_and_its_name_stays_one_word() {
+    let remedy = |state, committed_ms_ago| {
+        let partitions = vec![Partition { topic: "t".to_owned(), state, ..Partition::default() }];
+        let groups =
+            vec![Group { partitions, committed_ms_ago: Some(committed_ms_ago), ..group("-a. $(b)", &[]) }];
+        evaluate(&Facts { groups, ..Facts::default() }).remove(0).remedy
+    };
+    assert_eq!(remedy(State::Stopped, 3_600_000), "Start its consumers.");
+    assert!(remedy(State::Stopped, ABANDONED_MS).ends_with("`ottla group delete -- '-a. $(b)'`."));
+    assert!(remedy(State::Stuck, 0).ends_with("`ottla group seek --topic t:0 --to 1 -- '-a. $(b)'`."));
+}
+
+#[test]
+fn many_findings_are_counted_and_the_loudest_is_kept() {
+    let table = ClientTable::default();
+    for topic in (0..100).chain([77]).map(|number| number.to_string()) {
+        table.note(
+            &identity(&topic),
+            "",
+            Occurrence::new(Reason::InvalidRecord, Resource::Topic(&topic), &""),
+        );
+    }
+    let findings = evaluate(&Facts { clients: table.report(), ..Facts::default() });
+    assert_eq!((findings.len(), &*findings[0].subject), (FINDINGS_MAX, "77"));
+    assert!(findings[FINDINGS_MAX - 1].message.contains("80 more"));
+}

@@ -1,0 +1,315 @@
+//! Findings about the troubles of clients. The clients that share a trouble share a finding, which names those with the most occurrences.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+use client::text::{plural, size, span};
+use diagnosis::clients::{Client, Reason, Resource, Trouble};
+use model::shell;
+
+use super::facts::{Facts, counted, expiry, name};
+use crate::{Check, Finding, checks};
+
+/// Fewer failures are a slip, or an instance that a deployment has replaced.
+const REPEATS_MIN: u64 = 3;
+/// A deployment replaces each member once. A group has a rebalance storm if a member leaves this often without ten quiet minutes.
+const DEPARTURES_MIN: u64 = 5;
+/// Departures and fencings within this many seconds may be one event that has hit many threads or requests.
+const BURST_S: u32 = 20;
+const THROTTLED_MS_PER_MINUTE_MAX: u64 = 30_000;
+/// Limits the topics whose names are compared with all others.
+const NEW_TOPICS_MAX: usize = 100;
+
+struct Incident<'a> {
+    sum: Trouble,
+    /// With their counts, the highest first.
+    clients: Vec<(&'a Client, u64)>,
+}
+
+pub(super) fn evaluate(facts: &Facts) -> Vec<Finding> {
+    let mut incidents = BTreeMap::<_, Incident<'_>>::new();
+    for (client, trouble) in
+        facts.clients.iter().flat_map(|client| client.troubles.iter().map(move |it| (client, it)))
+    {
+        // Ottla's commands and console try what their user may not do, and show each error to that user.
+        if client.software.starts_with("ottla ") {
+            continue;
+        }
+        let cause = match trouble.reason {
+            Reason::AuthenticationFailed
+            | Reason::Denied
+            | Reason::UnsupportedVersion
+            | Reason::Throttled
+            | Reason::CertificateExpiring => Some((&client.identity.user, &trouble.detail)),
+            _ => None,
+        };
+        let incident = incidents
+            .entry((trouble.reason, &trouble.resource, cause))
+            .and_modify(|it| it.sum.merge(trouble));
+        incident
+            .or_insert_with(|| Incident { sum: trouble.clone(), clients: Vec::new() })
+            .clients
+            .push((client, trouble.count));
+    }
+    let mut incidents: Vec<_> = incidents.into_values().collect();
+    incidents.iter_mut().for_each(|incident| incident.clients.sort_by_key(|(_, count)| Reverse(*count)));
+    incidents.sort_by_key(|incident| (Reverse(incident.sum.count), incident.sum.last_s_ago));
+    let created =
+        incidents.iter().filter(|it| it.sum.reason == Reason::TopicAutoCreated).take(NEW_TOPICS_MAX);
+    incidents
+        .iter()
+        .filter_map(|it| it.evaluate(facts))
+        .chain(created.filter_map(|it| it.misspelled(facts)))
+        .collect()
+}
+
+impl Incident<'_> {
+    fn evaluate(&self, facts: &Facts) -> Option<Finding> {
+        let Trouble { reason, count, largest, detail, .. } = &self.sum;
+        let (resource, who, times) = (self.sum.resource.parts().1, self.who(), self.times());
+        let refused =
+            |message: String, remedy: &str| self.finding(checks::CLIENT_REFUSED, message).with_remedy(remedy);
+        Some(match reason {
+            Reason::CertificateExpiring => {
+                let left_s = largest.cast_signed() - facts.time_s;
+                self.finding(
+                    checks::CERTIFICATE_EXPIRING,
+                    format!("The certificate of client {who} {}", expiry(left_s)),
+                )
+                .with_remedy("Give the client a new certificate, and restart it.")
+            }
+            _ if !self.sum.is_ongoing() => return None,
+            Reason::BatchTooLarge | Reason::InvalidTimestamp | Reason::InvalidRecord => {
+                self.refused_batches()
+            }
+            Reason::ExpiredTimestamp => {
+                let is_seconds = largest.abs_diff(facts.time_s.unsigned_abs()) < 366 * 86_400;
+                let unit = if is_seconds { ", which seems to be in seconds" } else { "" };
+                let message = format!(
+                    "Topic {resource} may delete the records of client {who} at once. Their timestamps are older than {detail}, such as {largest}{unit}"
+                );
+                self.finding(checks::TIMESTAMPS_EXPIRED, message).with("TOPIC", resource)
+            }
+            Reason::Throttled => {
+                let (client, _) =
+                    self.clients.iter().max_by_key(|(client, _)| client.throttled_ms_per_minute)?;
+                let percent = Some(client.throttled_ms_per_minute)
+                    .filter(|ms| *ms > THROTTLED_MS_PER_MINUTE_MAX)?
+                    .min(60_000)
+                    / 600;
+                let message = format!(
+                    "Client {} waits {percent} % of the time for its {detail} quota",
+                    name(&client.identity)
+                );
+                self.finding(checks::CLIENT_THROTTLED, message)
+            }
+            _ if *count < REPEATS_MIN => return None,
+            Reason::AuthenticationFailed => self
+                .finding(
+                    checks::AUTHENTICATION_FAILURES,
+                    format!("Client {who} failed to authenticate {times}, on {detail}"),
+                )
+                .with_remedy("Correct the client's credentials or security settings."),
+            Reason::Denied => self.denied(),
+            Reason::UnsupportedVersion => refused(
+                format!("Client {who} was disconnected {times}: {detail}"),
+                "Upgrade the client's library.",
+            ),
+            Reason::JoinRefused => refused(
+                format!("Group {resource} refused client {who} {times}: {detail}"),
+                join_remedy(detail),
+            ),
+            _ if self.sum.first_s_ago.saturating_sub(self.sum.last_s_ago) < BURST_S => return None,
+            Reason::Fenced => refused(
+                format!("Transactional id {resource} has fenced client {who} {times}"),
+                "Give each instance its own transactional.id. If there is only one, its transactions exceed transaction.timeout.ms.",
+            ),
+            Reason::LeftGroup => self.rebalance_storm(facts)?,
+            Reason::RecordsSkipped | Reason::TopicAutoCreated | Reason::Other => return None,
+        })
+    }
+
+    fn finding(&self, check: &Check, message: String) -> Finding {
+        let subject = match &self.sum.resource {
+            Resource::Cluster => format!("client {}", name(&self.clients[0].0.identity)),
+            Resource::Topic(topic) => topic.clone(),
+            Resource::Group(group) => format!("group {group}"),
+            Resource::TransactionalId(id) => format!("transactional id {id}"),
+        };
+        check.finding(subject, message)
+    }
+
+    fn who(&self) -> String {
+        let first = name(&self.clients[0].0.identity);
+        match &self.clients[1..] {
+            [] => first,
+            [(second, _)] => format!("{first} and client {}", name(&second.identity)),
+            others => format!("{first} and {}", plural(others.len(), "other")),
+        }
+    }
+
+    fn times(&self) -> String {
+        format!(
+            "{} in {}",
+            counted(self.sum.count, "time", "times"),
+            span(self.sum.first_s_ago.max(1).into())
+        )
+    }
+
+    fn refused_batches(&self) -> Finding {
+        let Trouble { reason, count, largest, detail, resource, .. } = &self.sum;
+        let topic = resource.parts().1;
+        let (cause, remedy) = match (reason, detail.split_once('=')) {
+            (Reason::BatchTooLarge, Some((key, limit))) => (
+                format!(
+                    "The largest had {}, and {key} is {}",
+                    size(*largest),
+                    size(limit.parse().unwrap_or_default())
+                ),
+                format!(
+                    "Send smaller records, or run `ottla config set topic:{topic} {key}={}`.",
+                    largest.next_power_of_two()
+                ),
+            ),
+            (Reason::InvalidTimestamp, _) => (
+                detail.clone(),
+                format!(
+                    "Make the producer send current timestamps, in milliseconds, or run `ottla config set topic:{topic} message.timestamp.type=LogAppendTime`."
+                ),
+            ),
+            _ => (detail.clone(), "Correct the producer, and send the refused records again.".to_owned()),
+        };
+        let message = format!(
+            "Topic {topic} refused {} from client {}. {cause}",
+            counted(*count, "batch", "batches"),
+            self.who()
+        );
+        self.finding(checks::CLIENT_REFUSED, message).with_remedy(remedy)
+    }
+
+    fn denied(&self) -> Finding {
+        let (kind, resource) = self.sum.resource.parts();
+        let target = if self.sum.resource == Resource::Cluster {
+            kind.to_owned()
+        } else {
+            format!("{kind}:{resource}")
+        };
+        let principal = shell::quote(&format!("User:{}", self.clients[0].0.identity.user));
+        let grant = |operation: &str| {
+            format!(
+                "`ottla acl create --principal {principal} --operation {operation} --resource {}`",
+                shell::quote(&target)
+            )
+        };
+        let remedy = match self.sum.detail.split_once(" or ") {
+            _ if self.sum.detail.is_empty() => {
+                "An ACL denies it. If that is wrong, delete the one that `ottla acl list` shows.".to_owned()
+            }
+            // The client chose the name, and an ACL would take it for a pattern.
+            _ if resource.contains('*') || principal.contains('*') => {
+                "Correct the name that the client uses.".to_owned()
+            }
+            Some((write, read)) => {
+                format!("To let it produce, run {}. To let it consume, grant {read} instead.", grant(write))
+            }
+            None => format!("To allow it, run {}.", grant(&self.sum.detail)),
+        };
+        self.finding(
+            checks::CLIENT_REFUSED,
+            format!("Client {} was denied access to {target} {}", self.who(), self.times()),
+        )
+        .with_remedy(remedy)
+    }
+
+    fn rebalance_storm(&self, facts: &Facts) -> Option<Finding> {
+        let (id, (client, count)) = (self.sum.resource.parts().1, self.clients[0]);
+        let members = &facts.groups.iter().find(|group| group.id == id)?.members;
+        let address = client.identity.address.to_string();
+        // Several members may share the client's id and host, and so may all that have not returned.
+        let others = members
+            .iter()
+            .filter(|it| it.client_id != client.identity.client_id || it.address != address)
+            .count();
+        let size = self.sum.largest.max(members.len() as u64);
+        let is_storm = |departures: u64, members: u64| departures >= DEPARTURES_MIN * members.max(1);
+        let message = format!(
+            "Group {id} keeps rebalancing: a member left {}. Client {} left {}, last because {}",
+            self.times(),
+            name(&client.identity),
+            counted(count, "time", "times"),
+            client
+                .troubles
+                .iter()
+                .find(|it| it.reason == Reason::LeftGroup && it.resource == self.sum.resource)?
+                .detail
+        );
+        (is_storm(count, size - others as u64) || is_storm(self.sum.count, size))
+            .then(|| self.finding(checks::GROUP_REBALANCING, message))
+    }
+
+    /// Finds an auto-created topic that lacks either writers or readers, and whose name is a slip away from that of a topic in use.
+    fn misspelled(&self, facts: &Facts) -> Option<Finding> {
+        let topic = facts.topics.get(self.sum.resource.parts().1)?;
+        let usage = |topic: &String| {
+            let uses =
+                || facts.clients.iter().flat_map(|client| &client.topics).filter(|it| it.topic == *topic);
+            let is_read = facts.groups.iter().any(|group| group.topics.contains(topic))
+                || uses().any(|it| it.advanced_s_ago.is_some());
+            (uses().any(|it| it.has_written), is_read)
+        };
+        let intended =
+            facts.topics.iter().filter(|other| is_slip(topic, other)).find(|other| match usage(topic) {
+                (true, false) => usage(other).1,
+                (false, true) => usage(other) == (true, true),
+                _ => false,
+            })?;
+        let message = format!("Client {} auto-created topic {topic}, and may mean {intended}", self.who());
+        Some(self.finding(checks::TOPIC_MISSPELLED, message).with("TOPIC", topic))
+    }
+}
+
+fn join_remedy(error: &str) -> &'static str {
+    match error {
+        "INCONSISTENT_GROUP_PROTOCOL" => {
+            "Give it a partition.assignment.strategy that all other members have, or another group.id."
+        }
+        "UNSUPPORTED_ASSIGNOR" => {
+            "Set its group.remote.assignor to one of the brokers' group.consumer.assignors."
+        }
+        "INVALID_SESSION_TIMEOUT" => {
+            "Set its session.timeout.ms between the brokers' group.min.session.timeout.ms and group.max.session.timeout.ms."
+        }
+        "GROUP_MAX_SIZE_REACHED" => {
+            "Run fewer consumers, or raise the brokers' group.max.size or group.consumer.max.size."
+        }
+        _ => "Give each instance its own group.instance.id.",
+    }
+}
+
+/// Returns whether two names differ only in case and separators, or by one letter of a longer word. `orders-v2` and `orders-us` are deliberate.
+fn is_slip(a: &str, b: &str) -> bool {
+    if a == b || a.len().abs_diff(b.len()) > 1 {
+        return false;
+    }
+    let [a, b] = [a, b].map(|name| name.split(['-', '_', '.']));
+    if a.clone().count() != b.clone().count() {
+        return false;
+    }
+    let is_word = |word: &str| word.len() >= 5 && word.bytes().all(|byte| byte.is_ascii_lowercase());
+    let mut different = a.zip(b).filter(|(a, b)| !a.eq_ignore_ascii_case(b));
+    different.next().is_none_or(|(a, b)| {
+        different.next().is_none() && is_word(a) && is_word(b) && strsim::osa_distance(a, b) == 1
+    })
+}
+
+#[test]
+fn a_slip_differs_from_a_variant() {
+    for (a, b) in [("ordres", "orders"), ("shop.order", "shop.orders"), ("Shop_orders", "shop-orders")] {
+        assert!(is_slip(a, b), "{a}");
+    }
+    for (a, b) in
+        [("orders-a", "orders-b"), ("orders2", "orders"), ("ordersA", "ordersB"), ("orders", "orders")]
+    {
+        assert!(!is_slip(a, b), "{a}");
+    }
+}

@@ -1,0 +1,197 @@
+//! Reads the brokers' reports about their clients, groups and resources, and merges them.
+
+use std::cmp::Reverse;
+use std::collections::btree_map::Entry;
+use std::collections::{BTreeMap, HashMap};
+use std::time::Duration;
+
+use client::{ClientError, Cluster, Target};
+use diagnosis::clients::{self, Client, Reason, Traffic};
+use diagnosis::progress::{self, Group, Partition, State};
+use futures_util::future::join_all;
+use model::BrokerId;
+use protocol::diagnostics::DiagnosticsRequest;
+use serde::de::DeserializeOwned;
+use serde_json::{Value, json};
+
+use crate::snapshot::within;
+
+/// The brokers to ask, and how long to wait for each.
+#[derive(Clone, Copy, Debug)]
+pub struct Brokers<'a> {
+    pub cluster: &'a Cluster,
+    pub ids: &'a [BrokerId],
+    pub timeout: Duration,
+}
+
+/// One section of each broker. Apache Kafka, and a release without the section, are in neither list.
+#[derive(Debug, Default)]
+pub struct Reports<T> {
+    pub of_brokers: Vec<(BrokerId, T)>,
+    pub errors: Vec<(BrokerId, ClientError)>,
+}
+
+impl Brokers<'_> {
+    /// Reads the recent clients, or those of one topic.
+    pub async fn clients(self, topic: Option<&str>) -> Reports<Vec<Client>> {
+        self.read(clients::SECTION, topic.as_slice()).await
+    }
+
+    /// Reads the states of `groups`, or the notable ones of all groups. A coordinator that fails leaves its groups without states.
+    pub async fn states(self, groups: &[&str]) -> States {
+        let reports = self.read::<Vec<Group>>(progress::SECTION, groups).await.of_brokers;
+        let index = |group: Group| {
+            (
+                group.id,
+                group.partitions.into_iter().map(|it| ((it.topic.clone(), it.partition), it)).collect(),
+            )
+        };
+        States(reports.into_iter().flat_map(|(_, groups)| groups).map(index).collect())
+    }
+
+    pub(crate) async fn read<T: DeserializeOwned + Default>(
+        self,
+        section: &str,
+        names: &[&str],
+    ) -> Reports<T> {
+        let names = names.iter().map(|name| (*name).into()).collect();
+        let request = DiagnosticsRequest { section: section.into(), names, ..DiagnosticsRequest::default() };
+        let mut requests = Vec::new();
+        for id in self.ids {
+            requests.push(within(self.timeout, self.cluster.diagnostics(Target::Broker(*id), &request)));
+        }
+        let mut reports = Reports::default();
+        for (body, id) in join_all(requests).await.into_iter().zip(self.ids) {
+            let invalid =
+                |error| ClientError::Invalid(format!("failed to parse the section {section}: {error}"));
+            match body
+                .and_then(|body| body.map(|body| serde_json::from_slice(&body)).transpose().map_err(invalid))
+            {
+                Ok(report) => reports.of_brokers.extend(report.map(|report| (*id, report))),
+                Err(error) => reports.errors.push((*id, error)),
+            }
+        }
+        reports
+    }
+}
+
+/// The states of partitions, by group, topic and index.
+#[derive(Debug, Default)]
+pub struct States(HashMap<String, BTreeMap<(String, i32), Partition>>);
+
+impl States {
+    #[must_use]
+    pub fn get(&self, group: &str, topic: &str, partition: i32) -> Option<&Partition> {
+        self.0.get(group)?.get(&(topic.to_owned(), partition))
+    }
+
+    pub fn of_group(&self, group: &str) -> impl Iterator<Item = &Partition> + use<'_> {
+        self.0.get(group).into_iter().flat_map(BTreeMap::values)
+    }
+}
+
+/// Returns a key that sorts the worst partition first, and keeps the order of the healthy ones.
+#[must_use]
+pub fn urgency(partition: Option<&Partition>) -> (State, Reverse<i64>) {
+    partition.map_or((State::Reading, Reverse(0)), |it| (it.state.min(State::Reading), Reverse(it.lost)))
+}
+
+/// Adds the worst state of `partitions`, and the records that they have lost, to a row of output.
+pub fn add_progress<'a>(row: &mut Value, partitions: impl IntoIterator<Item = &'a Partition>) {
+    let summary = partitions
+        .into_iter()
+        .map(|it| (it.state, it.lost))
+        .reduce(|a, b| (a.0.min(b.0), a.1.saturating_add(b.1)));
+    row["progress"] = json!(summary.map(|(state, _)| state.name()));
+    row["lost"] = json!(summary.map(|(_, lost)| lost));
+}
+
+impl Reports<Vec<Client>> {
+    /// Returns each client once, with its sums over the brokers. Those with the most ongoing troubles come first, then the busiest.
+    #[must_use]
+    pub fn merged(&self) -> Vec<Client> {
+        let mut merged = BTreeMap::new();
+        for client in self.of_brokers.iter().flat_map(|(_, clients)| clients) {
+            match merged.entry(&client.identity) {
+                Entry::Vacant(entry) => _ = entry.insert(client.clone()),
+                Entry::Occupied(entry) => merge(entry.into_mut(), client),
+            }
+        }
+        let mut clients: Vec<Client> = merged.into_values().collect();
+        clients.iter_mut().for_each(|client| client.troubles.sort_by_key(|it| (!it.is_ongoing(), it.reason)));
+        clients.sort_by_cached_key(|client| {
+            let troubles =
+                client.troubles.iter().filter(|it| it.is_ongoing() && it.reason != Reason::TopicAutoCreated);
+            Reverse((
+                troubles.map(|it| it.count).sum::<u64>(),
+                client.traffic.written + client.traffic.read,
+                client.connections,
+            ))
+        });
+        clients
+    }
+}
+
+fn merge(sum: &mut Client, other: &Client) {
+    let add = |sum: &mut Traffic, other: Traffic| {
+        *sum = Traffic { written: sum.written + other.written, read: sum.read + other.read }
+    };
+    if sum.software.is_empty() {
+        sum.software.clone_from(&other.software);
+    }
+    sum.connections += other.connections;
+    add(&mut sum.traffic, other.traffic);
+    sum.new_producers.iter_mut().zip(other.new_producers).for_each(|(sum, count)| *sum += count);
+    sum.throttled_ms_per_minute = sum.throttled_ms_per_minute.max(other.throttled_ms_per_minute);
+    for topic in &other.topics {
+        let Some(known) = sum.topics.iter_mut().find(|it| it.topic == topic.topic) else {
+            sum.topics.push(topic.clone());
+            continue;
+        };
+        add(&mut known.traffic, topic.traffic);
+        known.has_written |= topic.has_written;
+        known.has_unfetched |= topic.has_unfetched;
+        known.advanced_s_ago = known.advanced_s_ago.into_iter().chain(topic.advanced_s_ago).min();
+    }
+    for trouble in &other.troubles {
+        match sum
+            .troubles
+            .iter_mut()
+            .find(|it| (it.reason, &it.resource) == (trouble.reason, &trouble.resource))
+        {
+            Some(known) => known.merge(trouble),
+            None => sum.troubles.push(trouble.clone()),
+        }
+    }
+}
+
+/// Formats a client as a row of `ottla client list` and of the console.
+#[must_use]
+pub fn client_row(client: &Client) -> Value {
+    let troubles = client.troubles.iter().map(|it| {
+        let (resource_type, resource) = it.resource.parts();
+        json!({
+            "reason": it.reason.name(),
+            "resource_type": resource_type,
+            "resource": resource,
+            "count": it.count,
+            "detail": it.detail,
+            "seconds_ago": it.last_s_ago,
+            "is_ongoing": it.is_ongoing(),
+        })
+    });
+    json!({
+        "client": client.identity.client_id,
+        "user": client.identity.user,
+        "host": client.identity.address,
+        "software": client.software,
+        "connections": client.connections,
+        "bytes_in_per_second": client.traffic.written.div_ceil(60),
+        "bytes_out_per_second": client.traffic.read.div_ceil(60),
+        "producers_per_minute": client.new_producers.iter().sum::<u64>(),
+        "throttled_ms_per_minute": client.throttled_ms_per_minute,
+        "writes": client.topics.iter().filter(|it| it.has_written).map(|it| &*it.topic).collect::<Value>(),
+        "reads": client.topics.iter().filter(|it| it.advanced_s_ago.is_some()).map(|it| &*it.topic).collect::<Value>(),
+        "troubles": troubles.collect::<Value>(),
+    })
+}
