@@ -30,10 +30,8 @@ fn the_overview_ranks_groups_by_age_and_marks_a_partial_result() {
     let rows = page["lag"]["furthest_behind"].as_array().unwrap().iter();
     let rows: Vec<_> = rows.map(|row| json!([row["id"], row["lag"], row["is_far_behind"]])).collect();
     assert_eq!(rows, [json!(["billing", 2, true]), json!(["audit", 9, false])]);
-    assert!(page["is_well"] == false && page["lag"]["is_partial"] == false, "{page}");
-    assert!(
-        page["findings"].to_string().contains("Group billing is over 10 minutes behind, with no members")
-    );
+    assert!(page["lag"]["is_partial"] == false, "{page}");
+    assert!(!page["findings"].to_string().contains("billing"), "old timestamps alone are no finding: {page}");
 
     for number in 0..100 {
         client.commit_offset(&format!("group-{number}"), "orders", 0, 0);
@@ -42,7 +40,6 @@ fn the_overview_ranks_groups_by_age_and_marks_a_partial_result() {
     let lag = &page["lag"];
     assert_eq!(json!([lag["groups"], lag["measured"], lag["is_partial"]]), json!([103, 100, true]));
     assert_eq!(lag["furthest_behind"].as_array().unwrap().len(), 5);
-    assert!(page["findings"].to_string().contains(" and at least "), "{page}");
 }
 
 #[test]

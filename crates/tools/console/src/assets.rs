@@ -58,6 +58,7 @@ assets! {
     "pages/allow.js": SCRIPT,
     "pages/brokers.js": SCRIPT,
     "pages/charts.js": SCRIPT,
+    "pages/clients.js": SCRIPT,
     "pages/groups.js": SCRIPT,
     "pages/limits.js": SCRIPT,
     "pages/messages.js": SCRIPT,

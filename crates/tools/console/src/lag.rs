@@ -4,6 +4,8 @@ pub(crate) mod unread;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
+use diagnosis::progress::Partition;
+use health::evidence::Brokers;
 use model::{BrokerId, ErrorCode, Uuid};
 use protocol::messages::describe_share_group_offsets::{
     DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsRequestGroup,
@@ -15,6 +17,7 @@ use protocol::messages::offset_fetch::{
 };
 
 use crate::answer::describe_error;
+use crate::ask::BROKER_TIMEOUT;
 use crate::ask::{all, each, each_on};
 use crate::missing::Missing;
 use crate::offsets::{EARLIEST, LATEST, PartitionKey, find};
@@ -34,6 +37,8 @@ pub(crate) struct Group {
     pub(crate) coordinator: BrokerId,
     /// Sorted by topic and partition.
     pub(crate) positions: Vec<Position>,
+    /// The states that its coordinator reports, by topic and partition. They include assigned partitions without a commit.
+    pub(crate) states: BTreeMap<PartitionKey, Partition>,
 }
 
 /// A group's position in one partition.
@@ -75,7 +80,12 @@ impl Position {
 
 impl Group {
     pub(crate) fn lag(&self) -> Option<i64> {
-        total_lag(self.positions.iter())
+        let has_never_committed = self.positions.is_empty() && self.states.values().any(|it| it.records > 0);
+        total_lag(self.positions.iter()).filter(|_| !has_never_committed)
+    }
+
+    pub(crate) fn state_of(&self, position: &Position) -> Option<&Partition> {
+        self.states.get(&(position.topic.clone(), position.partition))
     }
 
     pub(crate) fn behind_ms(&self, now: i64) -> Option<i64> {
@@ -133,7 +143,28 @@ pub(crate) async fn positions(
     user.clear_stale_timestamps();
     let mut groups = measured(user, topology, listed, missing).await;
     unread::date(user, &mut groups, missing).await;
+    add_states(user, &mut groups, missing).await;
     groups
+}
+
+/// Fetches all states of a single group, or the notable ones of several.
+async fn add_states(user: &User, groups: &mut [Group], missing: &Missing) {
+    let coordinators: BTreeSet<BrokerId> = groups.iter().map(|group| group.coordinator).collect();
+    let ids: Vec<_> = coordinators.into_iter().filter(|id| !missing.has_broker(*id)).collect();
+    let (cluster, only) = (
+        std::sync::Arc::clone(&user.cluster),
+        if let [group] = &*groups { Some(group.id.clone()) } else { None },
+    );
+    let read = async move {
+        Brokers { cluster: &cluster, ids: &ids, timeout: BROKER_TIMEOUT }
+            .states(only.as_deref().as_slice())
+            .await
+    };
+    let states = crate::compute::drive(Box::pin(read)).await.unwrap_or_default();
+    for group in groups {
+        group.states =
+            states.of_group(&group.id).map(|it| ((it.topic.clone(), it.partition), it.clone())).collect();
+    }
 }
 
 /// Fetches the groups' committed offsets, and the start and end offsets of their partitions.
@@ -190,7 +221,7 @@ pub(crate) async fn committed(
     }
     let group = |Listed { id, kind, state, coordinator }| {
         let positions = committed.remove(&id).unwrap_or_default();
-        Group { id, kind, state, coordinator, positions }
+        Group { id, kind, state, coordinator, positions, states: BTreeMap::new() }
     };
     listed.into_iter().map(group).collect()
 }

@@ -39,6 +39,8 @@ pub(crate) struct LaggingGroup {
     /// Whether `behind_ms` lacks a partition with lag, which makes it a lower bound.
     is_age_partial: bool,
     pub(crate) is_far_behind: bool,
+    /// Whether its history shows that nothing is wrong, however old its next record is.
+    pub(crate) is_healthy: bool,
 }
 
 impl Ranking {
@@ -79,6 +81,7 @@ impl LaggingGroup {
             behind_ms,
             is_age_partial: is_partial,
             is_far_behind: behind_ms >= Some(FAR_BEHIND_MINUTES * 60_000),
+            is_healthy: false,
             id: group.id,
             state: group.state,
         }

@@ -3,6 +3,7 @@
 pub(crate) mod acls;
 pub(crate) mod brokers;
 pub(crate) mod charts;
+pub(crate) mod clients;
 pub(crate) mod configs;
 pub(crate) mod create;
 pub(crate) mod groups;

@@ -24,8 +24,8 @@ use crate::host::{Host, SessionAction};
 use crate::memory::{Memory, Purpose, READING_BYTES, TAIL_BYTES};
 use crate::options::Options;
 use crate::pages::{
-    acls, brokers, charts, create, groups, hot_keys, log_dirs, message, messages, mirrors, overview, produce,
-    quorum, quotas, resend, reset, schemas, search, share_groups, skew, tables, tail, teams, topics,
+    acls, brokers, charts, clients, create, groups, hot_keys, log_dirs, message, messages, mirrors, overview,
+    produce, quorum, quotas, resend, reset, schemas, search, share_groups, skew, tables, tail, teams, topics,
     transactions, users,
 };
 use crate::parameters::{Parameters, segments};
@@ -254,6 +254,8 @@ impl Console {
             ["share-groups"] => share_groups::page(user).await,
             ["tables"] => tables::page(user).await,
             ["mirrors"] => mirrors::page(user).await,
+            ["clients"] => clients::page(user, None).await,
+            ["topics", topic, "clients"] => clients::page(user, Some(topic)).await,
             ["transactions"] => transactions::page(user).await,
             ["acls"] => acls::page(user).await,
             ["teams"] => teams::page(user).await,

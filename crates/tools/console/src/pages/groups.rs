@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use client::admin::groups::decode_assignment;
+use health::evidence::add_progress;
 use protocol::Str;
 use protocol::messages::consumer_group_describe::{self as consumer, ConsumerGroupDescribeRequest};
 use protocol::messages::describe_groups::{DescribeGroupsRequest, DescribedGroupMember};
@@ -30,8 +31,13 @@ pub(crate) async fn page(user: &Arc<User>) -> Result<Page, Failure> {
     let history = lag_curves(user, &topology.brokers, &groups, None, &missing).await;
     let row = |group: &Group| {
         let mut shown = summary(group, user.now());
-        let topics: BTreeMap<&str, ()> =
-            group.positions.iter().map(|position| (&*position.topic, ())).collect();
+        let topics: BTreeMap<&str, ()> = group
+            .positions
+            .iter()
+            .map(|position| &*position.topic)
+            .chain(group.states.keys().map(|(topic, _)| &**topic))
+            .map(|topic| (topic, ()))
+            .collect();
         shown["topics"] = topics.into_keys().collect();
         shown["curve"] = json!(history.curves.get(&group.id));
         shown
@@ -47,7 +53,7 @@ pub(crate) async fn group(user: &Arc<User>, id: &str) -> Result<Page, Failure> {
     let now = user.now();
     let mut body = summary(&group, now);
     body["members"] = members(user, &group, &mut missing).await?;
-    body["positions"] = group.positions.iter().map(|position| position_json(position, now)).collect();
+    body["positions"] = group.positions.iter().map(|position| position_json(&group, position, now)).collect();
     body["curve"] = json!(history.curves.get(id));
     body["since"] = history.since_ms.into();
     let verb = if group.kind == SHARE { "share describe" } else { "group describe" };
@@ -75,25 +81,29 @@ pub(crate) async fn find(user: &User, id: &str, missing: &mut Missing) -> Result
 }
 
 fn summary(group: &Group, now: i64) -> Value {
-    json!({
+    let mut row = json!({
         "id": group.id,
         "kind": group.kind,
         "state": group.state,
         "coordinator": group.coordinator.0,
         "lag": group.lag(),
         "behind_ms": group.behind_ms(now),
-    })
+    });
+    add_progress(&mut row, group.states.values());
+    row
 }
 
-pub(crate) fn position_json(position: &Position, now: i64) -> Value {
-    json!({
+pub(crate) fn position_json(group: &Group, position: &Position, now: i64) -> Value {
+    let mut row = json!({
         "topic": position.topic,
         "partition": position.partition,
         "committed": position.committed,
         "end": position.end,
         "lag": position.lag(),
         "behind_ms": position.behind_ms(now),
-    })
+    });
+    add_progress(&mut row, group.state_of(position));
+    row
 }
 
 async fn members(user: &User, group: &Group, missing: &mut Missing) -> Result<Value, Failure> {

@@ -1,6 +1,7 @@
 //! The overview: the health findings, the groups that are furthest behind, totals and the largest topics.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use client::text::plural;
 use health::{Area, Finding, Problem, Severity, Snapshot, checks};
@@ -21,7 +22,7 @@ const LARGEST: usize = 5;
 const FURTHEST_BEHIND: usize = 5;
 
 pub(crate) async fn page(user: &User) -> Result<Page, Failure> {
-    let snapshot = Snapshot::collect(&user.cluster, &user.controllers, BROKER_TIMEOUT).await?;
+    let snapshot = Arc::new(Snapshot::collect(&user.cluster, &user.controllers, BROKER_TIMEOUT).await?);
     let (metadata, mut findings) = (&snapshot.metadata, health::evaluate(&snapshot));
     let mut missing = Missing::ignoring_denials();
     for (what, reason) in &snapshot.skipped {
@@ -37,8 +38,20 @@ pub(crate) async fn page(user: &User) -> Result<Page, Failure> {
     if findings.iter().any(|finding| finding.check == checks::PARTITIONS_OFFLINE.name) {
         findings.extend(blocked_groups(user, &snapshot, &topology, listed.clone(), &mut missing).await);
     }
-    let ranking = Box::pin(Ranking::measure(user, &topology, listed, &mut missing)).await;
-    findings.extend(lag_findings(&ranking));
+    let mut ranking = Box::pin(Ranking::measure(user, &topology, listed, &mut missing)).await;
+    let (cluster, shared) = (Arc::clone(&user.cluster), Arc::clone(&snapshot));
+    let diagnosis =
+        crate::compute::drive(Box::pin(
+            async move { health::diagnose(&cluster, &shared, BROKER_TIMEOUT).await },
+        ))
+        .await?;
+    findings.extend(lag_findings(&ranking, &diagnosis));
+    for group in &mut ranking.lagging {
+        let has_finding =
+            diagnosis.findings.iter().any(|it| it.subject.strip_prefix("group ") == Some(&group.id));
+        group.is_healthy = diagnosis.groups.contains(&group.id) && !has_finding;
+    }
+    findings.extend(diagnosis.findings);
     findings.sort_by_key(|finding| finding.severity);
     let names: BTreeSet<&str> = metadata.topics.iter().map(|topic| &*topic.name).collect();
     let is_restricted = !snapshot.denied.is_empty();
@@ -83,9 +96,10 @@ async fn blocked_groups(
     health::blocked_groups(snapshot, offsets)
 }
 
-/// Reports the groups that are far behind: in one finding for those with members, and one for those without.
-fn lag_findings(ranking: &Ranking) -> Vec<Finding> {
-    let far_behind = ranking.lagging.iter().filter(|group| group.is_far_behind);
+/// Reports the groups that are far behind and whose history is unknown: in one finding for those with members, and one for those without.
+fn lag_findings(ranking: &Ranking, diagnosis: &health::Diagnosis) -> Vec<Finding> {
+    let far_behind =
+        ranking.lagging.iter().filter(|group| group.is_far_behind && !diagnosis.groups.contains(&group.id));
     let (empty, active): (Vec<_>, Vec<_>) = far_behind.partition(|group| group.state == "Empty");
     let at_least = if ranking.is_partial() { "at least " } else { "" };
     let mut findings = Vec::new();
@@ -98,7 +112,7 @@ fn lag_findings(ranking: &Ranking) -> Vec<Finding> {
             count => format!("Group {} and {at_least}{} are", first.id, plural(count, "other")),
         };
         let message = format!("{subject} over {FAR_BEHIND_MINUTES} minutes behind{suffix}");
-        findings.push(check.finding("groups", message).with("GROUP", &first.id));
+        findings.push(check.finding("groups", message).without_last_resort().with("GROUP", &first.id));
     }
     findings
 }
@@ -108,8 +122,8 @@ fn summary(findings: &[Finding], ranking: &Ranking, is_complete: bool) -> &'stat
         None if !is_complete => "No problem found, but some checks could not run.",
         None if ranking.is_partial() => "No problem found. Lag was checked in part.",
         None => ALL_IS_WELL,
-        Some(Severity::Warning) if ranking.lagging.iter().any(|group| group.is_far_behind) => {
-            "The cluster works, but consumers are far behind."
+        Some(worst) if findings.iter().all(|it| it.area == Area::Clients || it.severity != worst) => {
+            "The cluster works, but applications need attention."
         }
         Some(Severity::Warning) => "The cluster works, with warnings.",
         Some(Severity::Degraded) => "The cluster works, with reduced redundancy.",
@@ -136,7 +150,8 @@ fn to_json(finding: &Finding) -> Value {
         Area::Brokers | Area::Load => "/brokers",
         Area::Partitions => "/topics",
         Area::Disks => "/log-dirs",
-        Area::Clients => "/groups",
+        Area::Clients if finding.subject.starts_with("group") => "/groups",
+        Area::Clients => "/clients",
     };
     json!({ "check": finding.check, "level": level, "what": finding.message, "remedy": finding.remedy, "page": page })
 }

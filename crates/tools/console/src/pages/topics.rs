@@ -104,7 +104,7 @@ pub(crate) async fn topic_groups(user: &User, name: &str) -> Result<Page, Failur
             .positions
             .iter()
             .filter(|position| position.topic == name)
-            .map(|position| position_json(position, now))
+            .map(|position| position_json(group, position, now))
             .collect();
         (!own.is_empty()).then(|| json!({ "group": group.id, "state": group.state, "positions": own }))
     });
@@ -173,14 +173,15 @@ fn readers(groups: &[Group], now: i64) -> BTreeMap<&str, Value> {
     for group in groups {
         // Positions are sorted by topic.
         for own in group.positions.chunk_by(|a, b| a.topic == b.topic) {
-            let behind_ms = max_behind_ms(own, now);
-            by_topic.entry(&own[0].topic).or_default().push((total_lag(own.iter()), behind_ms, &*group.id));
+            let lag = total_lag(own.iter());
+            let mut row = json!({ "group": group.id, "lag": lag, "behind_ms": max_behind_ms(own, now) });
+            health::evidence::add_progress(&mut row, own.iter().filter_map(|it| group.state_of(it)));
+            by_topic.entry(&own[0].topic).or_default().push((lag, &*group.id, row));
         }
     }
-    let reader = |(lag, behind_ms, group): (Option<i64>, Option<i64>, &str)| json!({ "group": group, "lag": lag, "behind_ms": behind_ms });
     let sorted = by_topic.into_iter().map(|(topic, mut readers)| {
-        readers.sort_by_key(|(lag, _, id)| (-lag.unwrap_or_default(), *id));
-        (topic, readers.into_iter().map(reader).collect())
+        readers.sort_by_key(|(lag, id, _)| (-lag.unwrap_or_default(), *id));
+        (topic, readers.into_iter().map(|(.., row)| row).collect())
     });
     sorted.collect()
 }
@@ -206,8 +207,8 @@ mod tests {
             group("stranger", vec![position("other", 0)]),
         ];
         let expected = json!([
-            { "group": "slow", "lag": 8, "behind_ms": 500 },
-            { "group": "quick", "lag": 0, "behind_ms": 0 },
+            { "group": "slow", "lag": 8, "behind_ms": 500, "progress": null, "lost": null },
+            { "group": "quick", "lag": 0, "behind_ms": 0, "progress": null, "lost": null },
         ]);
         assert_eq!(readers(&groups, 1000)["orders"], expected);
     }

@@ -10,6 +10,7 @@ import { deletedTopics } from '/assets/changes/undelete.js';
 import { acls, users } from '/assets/pages/access.js';
 import { broker, brokers, logDirs, quorum } from '/assets/pages/brokers.js';
 import { topicCharts } from '/assets/pages/charts.js';
+import { clients, topicClients } from '/assets/pages/clients.js';
 import { group, groups } from '/assets/pages/groups.js';
 import { message, messages } from '/assets/pages/messages.js';
 import { mirrors } from '/assets/pages/mirrors.js';
@@ -32,6 +33,7 @@ const PAGES = [
   ['topics/*/messages', messages],
   ['topics/*/messages/*/*', message],
   ['topics/*/charts', topicCharts],
+  ['topics/*/clients', topicClients],
   ['topics/*/groups', topicGroups],
   ['topics/*/configs', topicConfigs],
   ['topics/*/produce', produce],
@@ -45,6 +47,7 @@ const PAGES = [
   ['groups', groups],
   ['groups/*', group],
   ['share-groups', shareGroups],
+  ['clients', clients],
   ['transactions', transactions],
   ['brokers', brokers],
   ['brokers/*', broker],
@@ -59,7 +62,7 @@ const PAGES = [
 
 /** @type {[string | null, string[][]][]} */
 const NAVIGATION = [
-  [null, [['/', 'Overview'], ['/topics', 'Topics'], ['/schemas', 'Schemas'], ['/tables', 'Tables'], ['/groups', 'Groups'], ['/share-groups', 'Share groups'], ['/transactions', 'Transactions']]],
+  [null, [['/', 'Overview'], ['/topics', 'Topics'], ['/schemas', 'Schemas'], ['/tables', 'Tables'], ['/groups', 'Groups'], ['/share-groups', 'Share groups'], ['/transactions', 'Transactions'], ['/clients', 'Clients']]],
   ['Cluster', [['/brokers', 'Brokers'], ['/log-dirs', 'Log directories'], ['/moves', 'Partition moves'], ['/quorum', 'Quorum'], ['/mirrors', 'Mirrors']]],
   ['Access', [['/acls', 'ACLs'], ['/teams', 'Roles and tenants'], ['/users', 'Users and quotas']]],
 ];

@@ -110,7 +110,7 @@ export function tabs(current, list) {
 
 export function topicTabs(topic, current) {
   const path = (...more) => address('topics', topic, ...more);
-  const list = [[path('messages'), 'Messages'], [path(), 'Partitions'], [path('charts'), 'Charts'], [path('groups'), 'Groups'], [path('schemas'), 'Schemas'], [path('configs'), 'Configuration'], [path('produce'), 'Produce', 'writes'], [path('manage'), 'Manage', 'writes']];
+  const list = [[path('messages'), 'Messages'], [path(), 'Partitions'], [path('charts'), 'Charts'], [path('groups'), 'Groups'], [path('clients'), 'Clients'], [path('schemas'), 'Schemas'], [path('configs'), 'Configuration'], [path('produce'), 'Produce', 'writes'], [path('manage'), 'Manage', 'writes']];
   return tabs(path(...current), list);
 }
 

@@ -4,8 +4,8 @@ import { deleteGroupButton } from '/assets/changes/groups.js';
 import { lagCurves, spark } from '/assets/chart.js';
 import { address, el, text } from '/assets/dom.js';
 import { count, duration, plural, time } from '/assets/format.js';
-import { assigned, empty, groupLink, mark, table, topicLink } from '/assets/parts.js';
-import { behind } from '/assets/pages/topics.js';
+import { assigned, empty, groupLink, mark, notice, table, topicLink } from '/assets/parts.js';
+import { PROBLEMS, behind, problem } from '/assets/pages/topics.js';
 import { reset } from '/assets/pages/reset.js';
 
 export const groups = {
@@ -13,7 +13,7 @@ export const groups = {
   api: () => '/groups',
   every: 10,
   draw: (data, { keep }) => [
-    table(keep, 'groups', COLUMNS, data.groups, {
+    table(keep, 'groups', COLUMNS, [...data.groups].sort((a, b) => urgency(a) - urgency(b)), {
       search: (group) => `${group.id} ${group.topics.join(' ')}`, hint: 'Search groups and topics', none: 'No group has read anything yet.',
     }),
     since(data.since),
@@ -22,8 +22,8 @@ export const groups = {
 
 const COLUMNS = [
   { label: 'Group', by: (group) => group.id, cell: (group) => groupLink(group.id) },
-  { label: 'State', by: (group) => group.state, cell: (group) => groupState(group.state) },
-  { label: 'Lag', number: true, by: (group) => group.lag, cell: (group) => (group.lag ? plural(group.lag, 'record') : el('span', { class: 'quiet' }, group.lag === 0 ? 'up to date' : 'unknown')) },
+  { label: 'State', by: (group) => group.state, cell: (group) => problem(group) ?? groupState(group.state) },
+  { label: 'Lag', number: true, by: (group) => group.lag, cell: (group) => (group.lag ? plural(group.lag, 'record') : el('span', { class: 'quiet' }, group.lag === 0 ? (group.lost ? '0 records' : 'up to date') : 'unknown')) },
   { label: 'Oldest unread', number: true, by: (group) => group.behind_ms, cell: (group) => (group.behind_ms ? duration(group.behind_ms) : '–') },
   { label: 'Last day', cell: (group) => spark(group.curve) },
   { label: 'Topics', cell: (group) => (group.topics.length ? el('ul', { class: 'plain' }, group.topics.slice(0, 3).map((topic) => el('li', null, topicLink(topic))), group.topics.length > 3 && el('li', { class: 'quiet' }, `and ${group.topics.length - 3} more`)) : '–') },
@@ -49,7 +49,8 @@ export const group = {
   draw(data, route) {
     const { keep } = route;
     return [
-      el('p', { class: 'summary' }, groupState(data.state), ' · ', data.lag === 0 ? 'up to date' : [behind(data)], ' · ', `${data.kind} group, coordinated by broker ${data.coordinator}`),
+      el('p', { class: 'summary' }, !PROBLEMS.includes(data.progress) && [groupState(data.state), ' · '], data.lag === 0 && !data.lost ? 'up to date' : [behind(data)], ' · ', `${data.kind} group, coordinated by broker ${data.coordinator}`),
+      data.lost > 0 && notice('warning', `Retention deleted ${plural(data.lost, 'record')} before the group read them. A fall in its lag may be that loss.`),
       lagCurves(keep, data.curve),
       since(data.since),
       el('h2', null, 'Partitions'),
@@ -88,7 +89,12 @@ function partitions({ positions, members }) {
       }
     }
   }
-  return [...rows.values()].sort((a, b) => a.topic.localeCompare(b.topic, 'en') || a.partition - b.partition);
+  return [...rows.values()].sort((a, b) => urgency(a) - urgency(b) || a.topic.localeCompare(b.topic, 'en') || a.partition - b.partition);
+}
+
+/** Sorts the worst group or partition first. @param {{ progress?: string, lost?: number }} row */
+function urgency({ progress = '', lost }) {
+  return PROBLEMS.includes(progress) ? PROBLEMS.indexOf(progress) : PROBLEMS.length + (lost ? 0 : 1);
 }
 
 /** @param {{ consumers: Consumer[] | null }} row */

@@ -52,7 +52,8 @@ function problem({ level, causes, consequences }) {
 
 /** @param {{ what: string, remedy: string, page: string }} finding */
 function finding({ what, remedy, page }) {
-  const parts = remedy.split('`').map((part, index) => (index % 2 ? el('code', null, text(part)) : text(part)));
+  // A backtick within a quoted name does not end the command.
+  const parts = remedy.split(/`((?:[^`'\\]|\\.|'[^']*')*)`/).map((part, index) => (index % 2 ? el('code', null, text(part)) : text(part)));
   return [el('p', null, el('strong', null, text(what)), '.'), el('p', { class: 'remedy' }, parts, ' ', link(page, 'Details'))];
 }
 
@@ -73,11 +74,11 @@ const LAG = [
   { label: 'Oldest unread', number: true, cell: age },
 ];
 
-/** @param {{ behind_ms: number | null, is_age_partial: boolean, is_far_behind: boolean }} group */
-function age({ behind_ms, is_age_partial, is_far_behind }) {
+/** @param {{ behind_ms: number | null, is_age_partial: boolean, is_far_behind: boolean, is_healthy: boolean }} group */
+function age({ behind_ms, is_age_partial, is_far_behind, is_healthy }) {
   if (behind_ms === null || is_age_partial && behind_ms < 1000) return el('span', { class: 'quiet' }, 'unknown');
   const words = `${is_age_partial ? '≥ ' : ''}${duration(behind_ms)}`;
-  return is_far_behind ? mark('warning', words) : words;
+  return is_far_behind && !is_healthy ? mark('warning', words) : words;
 }
 
 function fact(name, value, path) {

@@ -51,7 +51,24 @@ function readers(topic) {
     more > 0 && el('li', { class: 'quiet' }, `and ${more} more`));
 }
 
-export function behind({ lag, behind_ms }) {
+// The states of a partition that need attention, the worst first.
+export const PROBLEMS = ['lost', 'stuck', 'blocked', 'expiring', 'stopped', 'behind'];
+
+/** Shows what a lag alone would hide, or returns null. @param {{ progress?: string | null, lost?: number | null }} row */
+export function problem({ progress, lost }) {
+  const words = [progress !== 'lost' && PROBLEMS.includes(progress ?? '') && progress, lost && `lost ${plural(lost, 'record')}`].filter(Boolean);
+  return words.length ? mark('warning', words.join(', ')) : null;
+}
+
+export function behind(row) {
+  if (row.progress === 'unsubscribed') return el('span', { class: 'quiet' }, 'unsubscribed');
+  const shown = problem(row);
+  if (!shown) return amount(row);
+  return el('span', null, shown, row.lag !== 0 && [' · ', amount(row)]);
+}
+
+/** @param {{ lag: number | null, behind_ms: number | null }} row */
+function amount({ lag, behind_ms }) {
   if (lag === null) return el('span', { class: 'quiet' }, 'unknown');
   if (lag === 0) return el('span', { class: 'quiet' }, 'up to date');
   return el('span', null, `${count(lag)} behind`, behind_ms !== null && el('span', { class: 'quiet' }, `, ${duration(behind_ms)}`));
@@ -74,7 +91,7 @@ function create(route, isFirst) {
     el('form', { class: 'row', onsubmit: submit }, field('Name', name), field('Partitions', partitions), el('button', { class: 'main' }, 'Create')), feedback);
 }
 
-const named = (tab) => ({
+export const named = (tab) => ({
   title: (route) => route.parts[1],
   tabs: (route) => topicTabs(route.parts[1], tab),
 });
@@ -122,7 +139,7 @@ export const topicGroups = {
   api: (route) => address('topics', route.parts[1], 'groups'),
   every: 10,
   draw(data, { keep }) {
-    if (!data.groups.length) return empty('No group has read this topic. Consumers without a group leave no trace.');
+    if (!data.groups.length) return empty('No group has read this topic. The Clients tab also shows consumers without a group.');
     const rows = data.groups.flatMap((group) => group.positions.map((position) => ({ ...position, group: group.group, state: group.state })));
     return table(keep, 'readers', [
       { label: 'Group', by: (row) => row.group, cell: (row) => [groupLink(row.group), ' ', el('span', { class: 'quiet' }, row.state)] },

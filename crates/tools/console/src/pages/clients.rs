@@ -1,0 +1,40 @@
+//! The recent clients of the cluster, or of one topic.
+
+use std::sync::Arc;
+
+use health::evidence::{Brokers, client_row};
+use serde_json::{Value, json};
+
+use crate::answer::{Failure, Page};
+use crate::ask::BROKER_TIMEOUT;
+use crate::compute;
+use crate::missing::{self, Missing};
+use crate::user::User;
+
+/// The page lists this many clients: those with the most troubles, and then the busiest.
+const CLIENTS_MAX: usize = 2_000;
+
+pub(crate) async fn page(user: &User, topic: Option<&str>) -> Result<Page, Failure> {
+    let (cluster, topic) = (Arc::clone(&user.cluster), topic.map(str::to_owned));
+    let ids: Vec<_> =
+        cluster.metadata(client::Topics::None).await?.brokers.iter().map(|broker| broker.id).collect();
+    let read = async move {
+        let reports =
+            Brokers { cluster: &cluster, ids: &ids, timeout: BROKER_TIMEOUT }.clients(topic.as_deref()).await;
+        let mut missing = Missing::default();
+        for id in ids.iter().filter(|id| reports.of_brokers.iter().all(|(known, _)| known != *id)) {
+            match reports.errors.iter().find(|(failed, _)| failed == id) {
+                Some((_, error)) => missing.add(missing::name(*id), error),
+                None => missing.add(missing::name(*id), "its release keeps no table of clients"),
+            }
+        }
+        let mut clients = reports.merged();
+        for client in clients.iter_mut().filter(|_| topic.is_some()) {
+            client.traffic = client.topics.first().map(|it| it.traffic).unwrap_or_default();
+        }
+        let rows: Value = clients.iter().take(CLIENTS_MAX).map(client_row).collect();
+        (json!({ "clients": rows, "total": clients.len() }), missing)
+    };
+    let (body, missing) = compute::drive(Box::pin(read)).await?;
+    Ok(Page::new(body, user.ottla_command("client list -o wide"), missing))
+}
