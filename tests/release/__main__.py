@@ -43,6 +43,7 @@ def seeds(number: int) -> Step:
 
 STEPS = [
     *map(wide, ["kafka", "packages", "containers", "matrix", "upgrade"]),
+    module("incidents", "incidents"),
     module("routine-all", "routine"),
     # For the clients without TLS, which have left the full run by then.
     module("routine-recreate", "routine restart recreate --client rdkafka --client rskafka"),

@@ -1,0 +1,154 @@
+"""Incidents of consumers. Each checks the cause and the culprit, carries out the remedy, and sees the finding go."""
+
+import itertools
+import time
+from contextlib import ExitStack
+from typing import Any
+
+from confluent_kafka import Producer
+
+from .stage import TIMEOUT_S, Finding, Stage, ago, old
+
+
+def skip(stage: Stage, group: str, finding: Finding) -> None:
+    show, seek = finding.commands
+    assert "poison" in stage.shell(show)
+    stage.await_group(group, lambda it: not it["members"])
+    stage.shell(f"{seek} --yes")
+
+
+def poison_in_one_partition(stage: Stage) -> None:
+    stage.create("orders", partitions=4)
+    stage.fill("orders", ["x", "poison"], partition=2)
+    with stage.producing("shop", "orders"):
+        with stage.consuming("invoicer", "billing", "orders"):
+            found = stage.expect("Group billing is stuck", r"offset 1 of orders-2\. Client invoicer \(127.0.0.1\)")
+            worst = stage.group("billing")["offsets"][0]
+            assert (worst["partition"], worst["progress"]) == (2, "stuck")
+        skip(stage, "billing", found)
+        with stage.consuming("invoicer", "billing", "orders"):
+            stage.expect_gone("Group billing")
+
+
+def poison_in_java(stage: Stage, name: str, values: list[str], cause: str) -> None:
+    stage.create(name)
+    stage.fill(name, values)
+    with stage.producing("shop", name):
+        with stage.java(name):
+            found = stage.expect(f"Group {name} {cause}", f"Client consumer-{name}-1 ")
+        skip(stage, name, found)
+        with stage.consuming("repaired", name, name):
+            stage.await_group(name, lambda it: it["lag"] < 5)
+            stage.expect_gone(f"Group {name}")
+
+
+def poison_for_the_whole_group(stage: Stage) -> None:
+    poison_in_java(stage, "returns", ["x", "poison"], "is stuck at offset 1 of returns-0")
+
+
+def poison_before_any_commit(stage: Stage) -> None:
+    poison_in_java(stage, "parcels", ["poison"], "has never committed in parcels-0")
+
+
+def dead_consumer(stage: Stage) -> None:
+    stage.create("mail")
+    with stage.producing("shop", "mail", old):
+        with stage.java("mail"):
+            stage.await_group("mail", lambda it: it["lag"] == 0 and bool(it["offsets"]))
+        assert not stage.expect("Group mail .* has no members").commands
+        with stage.consuming("mailer", "mail", "mail"):
+            stage.expect_gone("Group mail")
+
+
+def slow_consumer(stage: Stage) -> None:
+    stage.create("videos", partitions=2)
+    turns = itertools.cycle([0, 1])
+    with stage.producing("camera", "videos", lambda: old() | {"partition": next(turns)}, 1):
+        with stage.consuming("encoder", "encoding", "videos", lambda _: time.sleep(10)):
+            found = stage.expect("Group encoding .* behind", "Client encoder .* reads")
+            assert found.remedy.startswith("Add consumers") and "READS/S" in stage.shell(found.commands[0])
+        with stage.consuming("encoder", "encoding", "videos"):
+            stage.expect_gone("Group encoding")
+
+
+def hot_partition(stage: Stage) -> None:
+    stage.create("clicks", partitions=4)
+    stage.fill("clicks", ["x"] * 70, partition=1)
+    with stage.producing("site", "clicks", lambda: old() | {"partition": 1}, 1), stage.consuming("counter", "counting", "clicks", lambda _: time.sleep(3)):
+        assert "cannot help" in stage.expect("Group counting .* behind on clicks-1", "hot partition", "counter").remedy
+    with stage.producing("site", "clicks"), stage.consuming("counter", "counting", "clicks"):
+        stage.expect_gone("Group counting")
+
+
+def records_about_to_expire(stage: Stage) -> None:
+    stage.create("scans", "retention.ms=21600000")
+    stage.fill("scans", ["x"] * 500, age_s=5 * 3600)
+    stage.staged.append("Group archiving .* behind")
+    with stage.producing("scanner", "scans", pause_s=1), stage.consuming("archiver", "archiving", "scans", lambda _: time.sleep(3)):
+        stage.shell(stage.expect("Group archiving may lose records of scans-0", r"in 5\dm", "archiver").commands[0] + " --yes")
+        stage.expect_gone("Group archiving may lose")
+    with stage.consuming("archiver", "archiving", "scans"):
+        stage.expect_gone("Group archiving")
+
+
+def records_expired_unread(stage: Stage) -> None:
+    """No remedy brings the records back, so this finding stays."""
+    stage.create("quotes")
+    stage.fill("quotes", ["x"] * 1010)
+    stage.shell("ottla group seek pricing --topic quotes --to 10 --yes; ottla config set topic:quotes retention.ms=600000 --yes")
+    stage.expect("Group pricing lost", "1,000 records of quotes-0")
+    with stage.producing("market", "quotes"), stage.consuming("pricer", "pricing", "quotes"):
+        stage.expect("Group pricing lost", "1,000 records", "pricer .* has skipped")
+
+
+def abandoned_transaction(stage: Stage) -> None:
+    stage.create("ledger")
+    stage.fill("ledger", ["x"])
+    producer = Producer(stage.settings("sink", transactional_id="sink-7", transaction_timeout_ms=900_000))
+    producer.init_transactions(TIMEOUT_S)
+    producer.begin_transaction()
+    producer.produce("ledger", "x", timestamp=ago(660))
+    assert producer.flush(TIMEOUT_S) == 0
+    with stage.producing("bank", "ledger"), stage.consuming("reporter", "reports", "ledger"):
+        stage.shell(stage.expect("Group reports has waited", "ledger-0 for transaction sink-7").commands[0] + " --yes")
+        stage.expect_gone("Group reports")
+
+
+def rebalance_storm(stage: Stage) -> None:
+    stage.create("pages", partitions=2)
+    protocols: dict[str, dict[str, Any]] = {"search": {"session_timeout_ms": 6000, "heartbeat_interval_ms": 1000}, "search-848": {"group_protocol": "consumer"}}
+    with stage.producing("crawler", "pages", pause_s=1), ExitStack() as running:
+        with ExitStack() as faulty:
+            for group, settings in protocols.items():
+                running.enter_context(stage.consuming("indexer-1", group, "pages", **settings))
+                faulty.enter_context(stage.consuming("indexer-2", group, "pages", lambda _: time.sleep(8), max_poll_interval_ms=6000, **settings))
+            for group in protocols:
+                assert "max.poll.interval.ms" in stage.expect(f"Group {group} keeps rebalancing", "Client indexer-2").remedy
+        for group, settings in protocols.items():
+            running.enter_context(stage.consuming("indexer-2", group, "pages", lambda _: time.sleep(8), **settings))
+        stage.expect_gone("Group search")
+
+
+def mismatched_assignor(stage: Stage) -> None:
+    stage.create("tickets", partitions=2)
+    with stage.consuming("desk-1", "support", "tickets"):
+        stage.await_group("support", lambda it: bool(it["members"]))
+        with stage.consuming("desk-2", "support", "tickets", partition_assignment_strategy="cooperative-sticky"):
+            assert "partition.assignment.strategy" in stage.expect("Group support refused client desk-2").remedy
+        with stage.consuming("desk-2", "support", "tickets"):
+            stage.expect_gone("Group support")
+
+
+INCIDENTS = [
+    poison_in_one_partition,
+    poison_for_the_whole_group,
+    poison_before_any_commit,
+    dead_consumer,
+    slow_consumer,
+    hot_partition,
+    records_about_to_expire,
+    records_expired_unread,
+    abandoned_transaction,
+    rebalance_storm,
+    mismatched_assignor,
+]
