@@ -99,7 +99,7 @@ def daily_use(s: Session) -> None:
     s.run(block("queues.md#dead-letters"))
     s.run(block("overload.md#client-quotas"), "alice")
     s.run(block("administration.md#change-settings-without-a-restart"), "259200000")
-    s.run(block("troubleshooting.md#troubleshooting"))
+    s.run(block("troubleshooting.md#nodes-and-data"))
     s.run(block("monitoring.md#monitoring"), "^ottla_")
     s.run(block("health.md#health-checks"), "healthy")
     s.run(block("configuration.md#configuration"), replace={"ottla serve -c ottla.toml": ""})
