@@ -97,6 +97,8 @@ tags! {
         STORED_BATCHES = 20_004: ();
         /// In a follower's report, asks for the response to its waiting fetch. In a response, the leader takes such reports.
         END_WAIT = 20_005: ();
+        /// A tool wants only the timestamp of a record, so the fetch does not count as traffic of the topic.
+        LAG_PROBE = 20_006: ();
     }
     "a partition of a follower's Fetch" {
         /// The end of the follower's fsynced log.

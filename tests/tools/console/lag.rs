@@ -60,3 +60,16 @@ fn the_overview_leads_to_a_lagging_group_whose_partitions_name_their_consumer() 
     tool::end(member);
     assert_eq!(browser.console_errors(), Vec::<String>::new());
 }
+
+#[test]
+fn a_lag_check_is_no_reader_of_the_topic() {
+    let (broker, console) = start();
+    let uses = |kind: &str| {
+        let page = console.get("/topics/orders/clients");
+        page["clients"].as_array().unwrap().iter().filter(|client| client[kind] == json!(["orders"])).count()
+    };
+    assert!(console.get("/groups/billing")["behind_ms"].as_i64() > Some(0));
+    assert_eq!((uses("writes"), uses("reads")), (1, 0));
+    broker.ottla(&["consume", "orders"]).succeeds();
+    assert_eq!(uses("reads"), 1);
+}

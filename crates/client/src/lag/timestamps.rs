@@ -208,6 +208,7 @@ impl AtLeaders for FirstRecords {
             max_wait_ms: WAIT_MS,
             min_bytes: 1,
             max_bytes: 16 << 20,
+            unknown_tags: protocol::UnknownTags::of(protocol::tags::LAG_PROBE, &()),
             topics: topics.collect(),
             ..FetchRequest::default()
         }

@@ -286,6 +286,8 @@ struct Fetch {
     is_watching: bool,
     /// Whether the follower reports its durable ends while the request waits.
     takes_reports: bool,
+    /// See [`tags::LAG_PROBE`]. Quotas and the network metrics still count it.
+    is_lag_probe: bool,
     round: ScanResults,
     memory_wait: MemoryWait,
     /// Set once the located records are final.
@@ -327,6 +329,7 @@ impl Fetch {
             may_wait,
             is_watching,
             takes_reports,
+            is_lag_probe: request.unknown_tags.has(tags::LAG_PROBE),
             round,
             memory_wait,
             quota_charge: None,

@@ -65,7 +65,8 @@ impl Fetch {
             session.partitions.end_turn(result.slot);
         }
         let (mut slices, mut responses, mut now) = (Vec::new(), Vec::new(), None);
-        let client = self.context.origin.client().filter(|_| self.limits.replica.is_none());
+        let client =
+            self.context.origin.client().filter(|_| self.limits.replica.is_none() && !self.is_lag_probe);
         let mut add = |partition: &mut SessionPartition, result: PartitionResult| {
             if let Some(client) = client {
                 result.report_to(client, partition.params.fetch_offset.0);
@@ -126,6 +127,9 @@ impl Fetch {
                     }
                 }
             }
+            return;
+        }
+        if self.is_lag_probe {
             return;
         }
         let latency = self.context.stamp.received.elapsed().saturating_sub(self.polled);
