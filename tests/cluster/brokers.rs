@@ -1,5 +1,8 @@
 //! Leadership moves to other brokers when a broker crashes or stops, and the broker can rejoin.
 
+use std::io::Read;
+use std::net::TcpStream;
+
 use protocol::messages::describe_cluster::DescribeClusterRequest;
 use protocol::messages::find_coordinator::FindCoordinatorRequest;
 use testkit::requests::assigned_topic;
@@ -114,4 +117,22 @@ fn a_killed_broker_loses_its_leaderships_before_it_leaves_the_metadata() {
     cluster.kill(dies);
     wait::until("others lead", || leads_and_is_listed() == (false, true));
     wait::until("it is gone", || leads_and_is_listed() == (false, false));
+}
+
+#[test]
+fn a_stopping_broker_refuses_connections_before_it_closes_any() {
+    let mut cluster = Cluster::start(1, &[]);
+    let address = cluster.address(1);
+    std::thread::scope(|scope| {
+        for _ in 0..50 {
+            let mut connection = TcpStream::connect(address).unwrap();
+            scope.spawn(move || {
+                drop(connection.read(&mut [0]));
+                assert!(TcpStream::connect(address).is_err());
+            });
+        }
+        // Connections are accepted in order, so the others are being served.
+        assert_eq!(brokers(&cluster, 1), [1]);
+        cluster.stop(1);
+    });
 }

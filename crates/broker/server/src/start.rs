@@ -157,7 +157,8 @@ async fn serve(config: Config, control: &Handle, mode: Mode<'_>) -> Result<(), S
     let bound_listeners: Vec<BoundListener> = brokers.iter().map(bound_listener).collect();
     ready.durability = durability(&broker.node).to_owned();
     ready.endpoints = endpoints.urls(&broker.node.live.listeners_config(), &bound_listeners);
-    let security = accept_brokers(&broker, &authenticator, brokers, &connections)?;
+    let acceptors = listening::Acceptors::default();
+    let security = accept_brokers(&broker, &authenticator, brokers, &acceptors, &connections)?;
     endpoints.serve(&broker.node, &broker.services.all, &security, &bound_listeners, &connections);
     // The console presents a listener's certificate, and those are loaded by now.
     if let Some(console) = console {
@@ -180,7 +181,7 @@ async fn serve(config: Config, control: &Handle, mode: Mode<'_>) -> Result<(), S
             mode.report_ready(&broker.node, ready).await
         } => Some(reason),
     };
-    shut_down(&broker, &connections, mode).await;
+    shut_down(&broker, acceptors, &connections, mode).await;
     failure.map_or(Ok(()), |reason| Err(StartError::Failed(reason)))
 }
 

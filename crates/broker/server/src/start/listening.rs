@@ -143,11 +143,29 @@ pub(super) fn accept_controllers(
     Ok(serving)
 }
 
+/// The tasks that own the sockets of the broker listeners.
+#[derive(Default)]
+pub(super) struct Acceptors {
+    closing: CancellationToken,
+    tasks: TaskTracker,
+}
+
+impl Acceptors {
+    /// Returns once new connections are refused. This must precede closing the existing ones: their clients reconnect at once, and would
+    /// be reset. If that hits the start of its TLS handshake, kafka-python never refreshes its metadata again.
+    pub(super) async fn close(self) {
+        self.closing.cancel();
+        self.tasks.close();
+        self.tasks.wait().await;
+    }
+}
+
 /// Starts accepting on the broker listeners, and returns the security setup of each by its name.
 pub(super) fn accept_brokers(
     broker: &Arc<Broker>,
     authenticator: &Authenticator,
     listeners: Vec<BoundSocket>,
+    acceptors: &Acceptors,
     connections: &TaskTracker,
 ) -> Result<BTreeMap<Arc<str>, ListenerSecurity>, StartError> {
     let mut security = BTreeMap::new();
@@ -161,7 +179,7 @@ pub(super) fn accept_brokers(
         let entrance = authenticator.gate(&bound.name).map_err(StartError::Failed)?;
         security.insert(Arc::clone(&bound.name), entrance.clone());
         let (broker, connections) = (Arc::clone(broker), connections.clone());
-        let shutdown = broker.node.shutdown.clone();
+        let closing = acceptors.closing.clone();
         let accept = accept_loop(listener, gate, move |stream, peer, slot| {
             let account = Arc::clone(slot.entry().account());
             let service = ClientService::new(Arc::clone(&broker), Arc::clone(&bound.name), peer, account);
@@ -183,12 +201,8 @@ pub(super) fn accept_brokers(
                 )));
             }
         });
-        Task::critical("broker-listener").spawn(async move {
-            tokio::select! {
-                () = accept => {}
-                () = shutdown.cancelled() => {}
-            }
-        });
+        Task::critical("broker-listener")
+            .spawn(acceptors.tasks.track_future(closing.run_until_cancelled_owned(accept)));
     }
     Ok(security)
 }

@@ -7,6 +7,7 @@ use network::file_work;
 use supervisor::{Policy, Task};
 use tokio_util::task::TaskTracker;
 
+use super::listening::Acceptors;
 use super::mode::Mode;
 use super::systemd;
 use crate::broker::Broker;
@@ -22,13 +23,20 @@ const COMPUTE_POLL_INTERVAL: Duration = Duration::from_millis(10);
 /// then.
 pub(super) const CLOSE_TIMEOUT: Duration = Duration::from_secs(10);
 
-pub(super) async fn shut_down(broker: &Arc<Broker>, connections: &TaskTracker, mode: Mode<'_>) {
+pub(super) async fn shut_down(
+    broker: &Arc<Broker>,
+    acceptors: Acceptors,
+    connections: &TaskTracker,
+    mode: Mode<'_>,
+) {
     tracing::info!("stopping");
     if !mode.is_ephemeral() {
         systemd::report_state(systemd::STOPPING);
     }
     let has_timed_out = broker.node.is_broker() && broker.services.membership.lifecycle.leave().await;
     broker.node.controller.resign().await;
+    // A hung disk may have trapped the thread of one.
+    _ = tokio::time::timeout(DRAIN_TIMEOUT, acceptors.close()).await;
     broker.node.shutdown.cancel();
     broker.services.all.iter().for_each(|service| service.stop());
     connections.close();
