@@ -28,7 +28,7 @@ pub const LOG_OVERHEAD: usize = 12;
 /// The only format that is written or read.
 pub const MAGIC: i8 = 2;
 const MAGIC_AT: usize = 16;
-pub(crate) const CRC_AT: usize = 17;
+const CRC_AT: usize = 17;
 /// Position of the first byte that the CRC covers.
 pub const CRC_FROM: usize = 21;
 
@@ -204,6 +204,24 @@ impl BatchHeader {
         header
     }
 
+    /// Writes the header over the start of `batch`, and sets the CRC in both to that of the resulting bytes. The
+    /// length is written as it is. Verify stored records with [`check_crc`] first, because a new CRC hides damage.
+    ///
+    /// # Panics
+    /// If `batch` is shorter than a header.
+    pub fn write_with_crc(&mut self, batch: &mut [u8]) {
+        batch[..BATCH_HEADER_LEN].copy_from_slice(&self.encode());
+        self.crc = crc(&batch[CRC_FROM..]);
+        batch[CRC_AT..CRC_FROM].copy_from_slice(&self.crc.to_be_bytes());
+    }
+
+    /// Returns whether the batch has fewer records than offsets, as it does once compaction has removed some or all
+    /// of its records.
+    #[must_use]
+    pub fn is_sparse(&self) -> bool {
+        self.records_count <= self.last_offset_delta
+    }
+
     /// Returns the size of the whole batch in bytes.
     #[must_use]
     pub fn size(&self) -> usize {
@@ -329,6 +347,20 @@ mod tests {
         let mut bytes: [u8; BATCH_HEADER_LEN] = std::array::from_fn(|at| at as u8 + 1);
         bytes[MAGIC_AT] = 2;
         assert_eq!(BatchHeader::parse(&bytes).unwrap().encode(), bytes);
+    }
+
+    #[test]
+    fn a_written_header_has_the_crc_of_its_fields_and_the_records() {
+        let (mut header, mut batch) = (header(7, 2), [9; BATCH_HEADER_LEN + 3]);
+        header.write_with_crc(&mut batch);
+        assert_eq!((BatchHeader::parse(&batch), check_crc(&batch)), (Ok(header), Ok(())));
+        assert_eq!(batch[BATCH_HEADER_LEN..], [9; 3]);
+    }
+
+    #[test]
+    fn a_batch_is_sparse_unless_every_offset_has_a_record() {
+        let is_sparse = |records_count| BatchHeader { records_count, ..header(0, 1) }.is_sparse();
+        assert_eq!([0, 1, 2].map(is_sparse), [true, true, false]);
     }
 
     #[test]

@@ -3,7 +3,7 @@
 
 use bytes::Bytes;
 
-use crate::batch::{CRC_AT, CRC_FROM, MAGIC, crc};
+use crate::batch::MAGIC;
 use crate::compression::{Compression, compress};
 use crate::record::{Headers, Record};
 use crate::{
@@ -168,9 +168,7 @@ impl BatchBuilder {
         let length = i32::try_from(bytes.len() - LOG_OVERHEAD);
         assert!(length.is_ok(), "a batch of {} bytes", bytes.len());
         header.batch_length = length.unwrap_or(i32::MAX);
-        bytes[..BATCH_HEADER_LEN].copy_from_slice(&header.encode());
-        let checksum = crc(&bytes[CRC_FROM..]);
-        bytes[CRC_AT..CRC_FROM].copy_from_slice(&checksum.to_be_bytes());
+        header.write_with_crc(&mut bytes);
         Bytes::from(bytes)
     }
 }

@@ -3,7 +3,7 @@
 use std::fmt::Display;
 
 use bytes::Bytes;
-use model::batch::{CRC_FROM, MAGIC, check_crc, crc};
+use model::batch::{MAGIC, check_crc};
 use model::{
     Attributes, BATCH_HEADER_LEN, BatchHeader, Batches, Compression, LOG_OVERHEAD, LeaderEpoch, Offset,
     ProducerEpoch, ProducerId, Record, Records, TimestampType, decompress,
@@ -29,10 +29,7 @@ pub fn map_producer_ids(batches: &Bytes, map: impl Fn(i64) -> Option<i64>) -> Re
                 .map_err(|error| format!("the batch at offset {}: {error}", header.base_offset))?;
             let bytes: &mut Vec<u8> = mapped.get_or_insert_with(|| batches.to_vec());
             let bytes = &mut bytes[position..position + batch.len()];
-            let mut header = BatchHeader { producer_id: ProducerId(id), ..header };
-            bytes[..BATCH_HEADER_LEN].copy_from_slice(&header.encode());
-            header.crc = crc(&bytes[CRC_FROM..]);
-            bytes[..BATCH_HEADER_LEN].copy_from_slice(&header.encode());
+            BatchHeader { producer_id: ProducerId(id), ..header }.write_with_crc(bytes);
         }
         position += batch.len();
     }
@@ -58,16 +55,16 @@ pub fn placeholder(from: i64, to: i64) -> Option<Bytes> {
         base_sequence: -1,
         records_count: 0,
     };
-    header.crc = crc(&header.encode()[CRC_FROM..]);
-    Some(Bytes::copy_from_slice(&header.encode()))
+    let mut batch = vec![0; BATCH_HEADER_LEN];
+    header.write_with_crc(&mut batch);
+    Some(batch.into())
 }
 
 /// Returns whether compaction has removed a record between offset `from` and the last of these batches.
 #[must_use]
 pub fn has_holes(mut headers: impl Iterator<Item = BatchHeader>, mut from: i64) -> bool {
     headers.any(|header| {
-        let is_whole = header.base_offset.0 <= from
-            && i64::from(header.records_count) > i64::from(header.last_offset_delta);
+        let is_whole = header.base_offset.0 <= from && !header.is_sparse();
         from = header.next_offset().0;
         !is_whole
     })

@@ -21,7 +21,7 @@ pub(crate) struct SparseBatches {
 impl SparseBatches {
     #[inline]
     pub(crate) fn note(&mut self, header: &BatchHeader) {
-        if header.records_count <= header.last_offset_delta {
+        if header.is_sparse() {
             self.end = self.end.max(header.next_offset());
             if header.records_count == 0 {
                 self.empty.insert_or_widen(header.base_offset..header.next_offset());

@@ -5,7 +5,7 @@ use std::io;
 
 use bytes::{Bytes, BytesMut};
 use metadata::{MetadataRecord, RecordError};
-use model::batch::{CRC_FROM, MAGIC, crc};
+use model::batch::MAGIC;
 use model::{
     Attributes, BATCH_HEADER_LEN, BatchHeader, Headers, LOG_OVERHEAD, LeaderEpoch, Millis, Offset,
     ProducerEpoch, ProducerId, Record, Records,
@@ -60,7 +60,7 @@ impl MetadataBatch {
     ) -> io::Result<Bytes> {
         let batch_length = i32::try_from(BATCH_HEADER_LEN - LOG_OVERHEAD + self.records.len())
             .map_err(|error| io::Error::new(io::ErrorKind::InvalidInput, error))?;
-        let header = BatchHeader {
+        let mut header = BatchHeader {
             base_offset,
             batch_length,
             partition_leader_epoch: epoch,
@@ -78,8 +78,7 @@ impl MetadataBatch {
         let mut batch = BytesMut::with_capacity(header.size());
         batch.extend_from_slice(&header.encode());
         batch.extend_from_slice(&self.records);
-        let sum = crc(&batch[CRC_FROM..]);
-        batch[CRC_FROM - 4..CRC_FROM].copy_from_slice(&sum.to_be_bytes());
+        header.write_with_crc(&mut batch);
         Ok(batch.freeze())
     }
 }

@@ -14,7 +14,7 @@ mod filler;
 
 use std::ops::{ControlFlow, Range};
 
-use model::batch::{CRC_FROM, check_crc, crc};
+use model::batch::check_crc;
 use model::{BATCH_HEADER_LEN, BatchHeader, LeaderEpoch, Offset};
 use storage::LogSlice;
 use storage::stored_records::with_records;
@@ -103,7 +103,7 @@ impl ConsumerView {
         let (last, last_run) = (last?, runs.last_mut()?);
         let is_at_end = [read.last_stable_offset, read.high_watermark].contains(&last.next_offset());
         let mut ending = None;
-        if self.filler == Filler::Marker && is_at_end && is_sparse(&last) {
+        if self.filler == Filler::Marker && is_at_end && last.is_sparse() {
             let start = last_run.end - last.size();
             ending = end_with_marker(&last, &slice.part(start..last_run.end));
             last_run.end = if ending.is_some() { start } else { last_run.end };
@@ -127,7 +127,7 @@ fn without_records(slice: &LogSlice, from: Offset) -> Option<(usize, BatchHeader
         found = Some((count, *header));
         if is_empty(header) {
             ControlFlow::Continue(())
-        } else if position == 0 && header.base_offset < from && is_sparse(header) {
+        } else if position == 0 && header.base_offset < from && header.is_sparse() {
             partly_read = Some(*header);
             ControlFlow::Continue(())
         } else {
@@ -151,8 +151,7 @@ fn end_with_marker(header: &BatchHeader, batch: &LogSlice) -> Option<[LogSlice; 
         return None;
     }
     let mut shortened = BatchHeader { last_offset_delta, ..*header };
-    bytes[..BATCH_HEADER_LEN].copy_from_slice(&shortened.encode());
-    shortened.crc = crc(&bytes[CRC_FROM..]);
+    shortened.write_with_crc(&mut bytes);
     Some([
         LogSlice::of_bytes(shortened.encode().to_vec().into()),
         batch.part(BATCH_HEADER_LEN..batch.len()),
@@ -174,8 +173,4 @@ fn load(header: &BatchHeader, slice: &LogSlice) -> Option<(Vec<u8>, i32)> {
 /// Checks the size too, so that a damaged count does not hide records.
 fn is_empty(header: &BatchHeader) -> bool {
     header.records_count == 0 && header.size() == BATCH_HEADER_LEN
-}
-
-fn is_sparse(header: &BatchHeader) -> bool {
-    header.records_count <= header.last_offset_delta
 }

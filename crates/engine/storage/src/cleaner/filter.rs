@@ -14,7 +14,7 @@
 
 use std::collections::HashMap;
 
-use model::batch::{CRC_FROM, MAGIC, crc};
+use model::batch::MAGIC;
 use model::compression::{Compression, DECOMPRESSED_BYTES_MAX, compress, decompress};
 use model::{
     Attributes, BATCH_HEADER_LEN, BatchHeader, EndTxnMarker, LOG_OVERHEAD, LeaderEpoch, Millis, Offset,
@@ -361,7 +361,6 @@ fn finish(header: BatchHeader, records: &[u8], out: &mut Vec<u8>) -> Result<Batc
     out.clear();
     out.extend_from_slice(&header.encode());
     out.extend_from_slice(records);
-    header.crc = crc(out.get(CRC_FROM..).unwrap_or_default());
-    out.splice(..BATCH_HEADER_LEN, header.encode());
+    header.write_with_crc(out);
     Ok(header)
 }

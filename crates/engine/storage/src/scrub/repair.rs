@@ -179,7 +179,7 @@ fn copy(
             {
                 return Err(RepairError::Diverged(next));
             }
-            has_every_offset &= header.base_offset <= next && header.records_count > header.last_offset_delta;
+            has_every_offset &= header.base_offset <= next && !header.is_sparse();
             (next, bytes) = (header.next_offset(), bytes + batch.len() as u64);
             visit(&header, batch)?;
         }

@@ -1,7 +1,6 @@
 //! Makes the minimal changes that a batch needs before it is stored.
 
 use bytes::{Bytes, BytesMut};
-use model::batch::{CRC_FROM, crc};
 use model::compression::compress;
 use model::{
     Attributes, BATCH_HEADER_LEN, BatchError, BatchHeader, Compression, LOG_OVERHEAD, Millis, TimestampType,
@@ -52,7 +51,7 @@ impl Stored {
         if let Some((codec, level)) = self.codec {
             let block = compress(codec, level, block)
                 .map_err(|error| InvalidBatch::InvalidRecord(error.to_string()))?;
-            let bytes = self.rewritten(batch, attributes.with_compression(codec), &block);
+            let bytes = self.rewritten(header, attributes.with_compression(codec), &block);
             if let Some((size, limit)) = over(bytes.len(), self.max_message_bytes) {
                 return Err(InvalidBatch::TooLarge { size, limit });
             }
@@ -62,7 +61,7 @@ impl Stored {
             return Ok(ValidBatch { header, bytes: batch.clone(), log_append_time: self.log_append_time });
         }
         let block = batch.get(BATCH_HEADER_LEN..).unwrap_or_default();
-        self.valid(self.rewritten(batch, attributes, block))
+        self.valid(self.rewritten(header, attributes, block))
     }
 
     fn valid(&self, bytes: Bytes) -> Result<ValidBatch, InvalidBatch> {
@@ -71,17 +70,14 @@ impl Stored {
     }
 
     /// Returns the batch with new attributes, maximum timestamp and records, and an updated length and CRC.
-    fn rewritten(&self, batch: &Bytes, attributes: Attributes, block: &[u8]) -> Bytes {
+    fn rewritten(&self, sent: BatchHeader, attributes: Attributes, block: &[u8]) -> Bytes {
         let mut out = BytesMut::with_capacity(BATCH_HEADER_LEN + block.len());
-        out.extend_from_slice(batch.get(..BATCH_HEADER_LEN).unwrap_or_default());
+        out.resize(BATCH_HEADER_LEN, 0);
         out.extend_from_slice(block);
         // A length that overflows exceeds every limit anyway.
-        let length = clamp::count_i32(out.len() - LOG_OVERHEAD);
-        out[8..12].copy_from_slice(&length.to_be_bytes());
-        out[21..23].copy_from_slice(&attributes.0.to_be_bytes());
-        out[35..43].copy_from_slice(&self.max_timestamp.to_be_bytes());
-        let checksum = crc(&out[CRC_FROM..]);
-        out[17..21].copy_from_slice(&checksum.to_be_bytes());
+        let batch_length = clamp::count_i32(out.len() - LOG_OVERHEAD);
+        let mut header = BatchHeader { batch_length, attributes, max_timestamp: self.max_timestamp, ..sent };
+        header.write_with_crc(&mut out);
         out.freeze()
     }
 }

@@ -1,7 +1,6 @@
 //! The batches that move a consumer's position over offsets without records. They are sent, but never stored.
 
 use bytes::Bytes;
-use model::batch::{CRC_FROM, crc};
 use model::{
     Attributes, BATCH_HEADER_LEN, BatchHeader, EndTxnMarker, LOG_OVERHEAD, Offset, ProducerEpoch, ProducerId,
     TransactionMarker,
@@ -39,9 +38,7 @@ impl Filler {
                 header.batch_length = (BATCH_HEADER_LEN - LOG_OVERHEAD) as i32;
             }
         }
-        batch[..BATCH_HEADER_LEN].copy_from_slice(&header.encode());
-        header.crc = crc(&batch[CRC_FROM..]);
-        batch[..BATCH_HEADER_LEN].copy_from_slice(&header.encode());
+        header.write_with_crc(&mut batch);
         batch.into()
     }
 }

@@ -62,7 +62,7 @@ impl Log {
         };
         let (mut next, mut missing_below) = (self.log_end_offset, None);
         for header in headers {
-            if header.records_count <= header.last_offset_delta {
+            if header.is_sparse() {
                 missing_below = Some(header.next_offset());
             } else if header.base_offset > next {
                 missing_below = Some(header.base_offset);
