@@ -5,6 +5,9 @@ use model::{ApiError, ErrorCode};
 
 use crate::{ConfigRules, TopicRules};
 
+/// A broker with any dynamic value for this key acknowledges from its page cache.
+pub(crate) const FLUSH_MESSAGES: &str = "log.flush.interval.messages";
+
 /// Accepts `list` (default `x`) and any key except `bad`. A topic's name selects its rules: `unclean`,
 /// `cached` (acknowledged from the page cache), `min2`, `kept` (restorable for one second after deletion).
 pub(crate) struct TestRules;
@@ -51,10 +54,13 @@ impl ConfigRules for TestRules {
     }
     fn acks_are_durable(
         &self,
-        _: &MetadataImage,
+        image: &MetadataImage,
         (topic, _): (&str, Option<&ConfigImage>),
         broker: &BrokerImage,
     ) -> bool {
-        !topic.contains("cached") && broker.flush_messages.is_none_or(|messages| messages == 1)
+        let dynamic = image.configs(&ConfigResource::broker(broker.id)).and_then(|it| it.get(FLUSH_MESSAGES));
+        !topic.contains("cached")
+            && dynamic.is_none()
+            && broker.flush_messages.is_none_or(|messages| messages == 1)
     }
 }

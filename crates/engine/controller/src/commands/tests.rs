@@ -1,6 +1,7 @@
 mod acls;
 mod brokers;
 mod disks;
+mod elections;
 mod isr;
 mod node_states;
 mod random;
@@ -28,6 +29,7 @@ use crate::test_rules::TestRules;
 
 const NOW: Millis = Millis(5_000);
 
+#[derive(Clone)]
 struct World {
     image: MetadataImage,
 }

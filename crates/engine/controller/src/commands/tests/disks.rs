@@ -25,7 +25,7 @@ impl World {
         self.elect_automatically(&[]);
     }
 
-    fn reports_directory(&mut self, id: i32, directory: Uuid) {
+    pub(super) fn reports_directory(&mut self, id: i32, directory: Uuid) {
         let topic_id = self.image.topics().next().unwrap().id;
         let assignment = DirectoryAssignment { topic_id, partition: 0, directory };
         self.run(|image| assign_replicas_to_dirs::decide(image, &TestRules, BrokerId(id), &[assignment]));
