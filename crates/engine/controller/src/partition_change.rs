@@ -302,8 +302,7 @@ impl<'a> PartitionChange<'a> {
         if !self.keeps_eligible {
             return;
         }
-        let minimum = effective_min_isr(self.rules.min_insync_replicas, &self.replicas, &self.adding);
-        if self.isr.len() >= minimum {
+        if self.has_min_isr() {
             self.elr.clear();
             return;
         }
@@ -316,12 +315,20 @@ impl<'a> PartitionChange<'a> {
         self.elr.retain(|id| !isr.contains(id) && replicas.contains(id) && distrusted != Some(*id));
     }
 
+    fn has_min_isr(&self) -> bool {
+        self.isr.len() >= effective_min_isr(self.rules.min_insync_replicas, &self.replicas, &self.adding)
+    }
+
     /// Elects the leader. A leader from outside the ISR becomes its only member.
     fn elect(&mut self) -> (Option<BrokerId>, bool) {
         let (leader, is_unclean) = self.elected();
         if let Some(leader) = leader.filter(|leader| is_unclean || !self.isr.contains(leader)) {
             self.isr = vec![leader];
             self.elr.retain(|id| *id != leader);
+            if self.has_min_isr() {
+                // The leader commits alone, so the other eligible replicas fall behind.
+                self.elr.clear();
+            }
         }
         if is_unclean {
             self.recovery = LeaderRecoveryState::Recovering;

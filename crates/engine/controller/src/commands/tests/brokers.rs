@@ -470,3 +470,16 @@ fn a_broker_cannot_register_while_the_cluster_uses_a_feature_that_it_lacks() {
     }
     world.register(&with(&[mirroring, tables])).unwrap();
 }
+
+#[test]
+fn no_replica_stays_eligible_once_an_elected_one_can_commit_alone() {
+    for (name, successor) in [("t", None), ("min2", Some(BrokerId(2)))] {
+        let mut world = World::with_elr(name, &[1, 2, 3]);
+        world.silent(&[1, 2, 3]);
+        world.catches_up(1);
+        // With `min.insync.replicas=1`, broker 1 commits records here that the others lack.
+        world.silent(&[1]);
+        world.catches_up(2);
+        assert_eq!(world.partition().leader, successor, "{name}");
+    }
+}

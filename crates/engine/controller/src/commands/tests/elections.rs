@@ -257,6 +257,9 @@ impl Trial {
 
     /// Checks that no committed record is lost while a complete replica exists.
     fn check_leader(&self, leader: Replica) {
+        let partition = self.partition();
+        let can_commit = partition.isr.len() >= self.setup.outage.min_isr;
+        assert!(!can_commit || partition.elr.is_empty(), "the ELR misses commits: {}", self.describe());
         if leader.stage != Stage::Running || leader.log_end == COMMITTED {
             return;
         }

@@ -14,7 +14,7 @@ use model::{ApiError, BrokerId, ErrorCode};
 
 impl World {
     pub(super) fn partition(&self) -> &PartitionImage {
-        &self.image.topic("t").unwrap().partitions[0]
+        &self.image.topic("t").or_else(|| self.image.topics().next()).unwrap().partitions[0]
     }
 
     /// Formats the replicas, the adding and removing replicas, the ISR and the leader.
