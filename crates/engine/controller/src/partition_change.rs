@@ -391,7 +391,10 @@ impl<'a> PartitionChange<'a> {
             if **known != [last] {
                 record.last_known_elr = Some(vec![last.0]);
             }
-        } else if known.iter().any(|last| leader.is_some() || self.disqualified == Some(*last)) {
+        } else if known
+            .iter()
+            .any(|last| leader.is_some() || known.len() == 1 && self.disqualified == Some(*last))
+        {
             record.last_known_elr = Some(Vec::new());
         }
     }

@@ -52,7 +52,9 @@ impl DeletedTopic {
                 let partition = Arc::make_mut(partition);
                 partition.isr.retain(|id| *id != broker);
                 partition.elr.retain(|id| *id != broker);
-                partition.last_known_elr.retain(|id| *id != broker);
+                if partition.last_known_elr == [broker] {
+                    partition.last_known_elr.clear();
+                }
                 partition.leader = partition.leader.filter(|id| *id != broker);
                 if is_compared {
                     partition.last_known_elr = vec![broker];

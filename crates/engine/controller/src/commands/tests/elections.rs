@@ -294,8 +294,6 @@ impl Trial {
         // A replica on a new disk stays offline. The election after a short log waits for it, and so may an undeleted topic.
         let is_blocked = self.count(NewDisk) > 0
             && (self.count(Short) > 0 || self.setup.is_deleted && self.last_member.is_none());
-        // A backup cancels the election after a short log.
-        let is_blocked = is_blocked || self.count(Short) > 0 && self.count(Backup) + self.count(Snapshot) > 0;
         // If the outage went unnoticed, the first broker to return leaves an ISR that can commit without it.
         let is_eligible = |it: &Replica| {
             matches!(it.state, Clean | Fsynced)

@@ -343,3 +343,30 @@ fn restored_replicas_get_a_leader_if_the_out_of_sync_one_registers_last() {
     world.elect_automatically(&[(1, 0, 10), (2, 0, 20), (3, 0, 10)]);
     assert_eq!(state(&world), (Some(2), vec![2]));
 }
+
+#[test]
+fn a_backup_does_not_change_which_replicas_are_awaited_after_a_short_log() {
+    for is_deleted in [false, true] {
+        let mut world = World::with_elr("kept", &[1, 2]);
+        let topic_id = world.image.topic("kept").unwrap().id;
+        world.silent(&[2]);
+        world.reports_directory(1, storage::log_manager::INCOMPLETE_DIR);
+        if is_deleted {
+            world
+                .run(|image| delete_topics::decide(image, &TestRules, Millis(0), &[topic_id]))
+                .remove(0)
+                .unwrap();
+        }
+        world.register(&BrokerRegistration { is_fenced: true, ..restored(2) }).unwrap();
+        if is_deleted {
+            world.run(|image| undelete_topic::decide(image, Millis(0), topic_id)).unwrap();
+        }
+        let logs = [(1, 0, 10), (2, 0, 20)];
+        world.reports_directory(1, Uuid([1; 16]));
+        assert_eq!(world.elect_automatically(&logs), 0, "deleted: {is_deleted}");
+        world.catches_up(2);
+        world.reports_directory(2, Uuid([2; 16]));
+        world.elect_automatically(&logs);
+        assert_eq!(world.partition().leader, Some(BrokerId(2)), "deleted: {is_deleted}");
+    }
+}
