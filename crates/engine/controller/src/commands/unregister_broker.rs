@@ -1,7 +1,7 @@
 //! Unregisters a broker that has been removed permanently (KIP-588).
 
-use metadata::{ConfigResource, MetadataImage, MetadataRecord, node_state_record};
-use model::{ApiError, BrokerId, ErrorCode};
+use metadata::{ConfigResource, MetadataImage, MetadataRecord, crash_in_deleted_topics, node_state_record};
+use model::{ApiError, BrokerId, ErrorCode, Uuid};
 use protocol::records::metadata::unregister_broker_record::UnregisterBrokerRecord;
 
 use super::alter_configs::{self, CORDONED_LOG_DIRS};
@@ -32,6 +32,15 @@ pub(crate) fn decide(
     }
     if image.is_in_maintenance(id) {
         records.push(node_state_record(id, None));
+    }
+    // If the broker returns, no previous registration shows whether it has crashed or was restored.
+    let deleted = image.deleted_topics().map(|it| &it.topic);
+    let affected: Vec<Uuid> = deleted
+        .filter(|topic| topic.partitions.iter().any(|it| it.is_electable(id)))
+        .map(|topic| topic.id)
+        .collect();
+    if !affected.is_empty() {
+        records.push(crash_in_deleted_topics(id, &affected));
     }
     let without = image_with(image, &records);
     let changes =

@@ -8,7 +8,7 @@ use super::{World, broker};
 use crate::commands::assign_replicas_to_dirs::{self, DirectoryAssignment};
 use crate::commands::create_topics::NewTopic;
 use crate::commands::register_broker::BrokerRegistration;
-use crate::commands::{delete_topics, restored_cluster, undelete_topic};
+use crate::commands::{delete_topics, restored_cluster, undelete_topic, unregister_broker};
 use crate::test_rules::TestRules;
 
 /// Returns a cluster with one partition on `replicas` and `min.insync.replicas=2`.
@@ -368,5 +368,21 @@ fn a_backup_does_not_change_which_replicas_are_awaited_after_a_short_log() {
         world.reports_directory(2, Uuid([2; 16]));
         world.elect_automatically(&logs);
         assert_eq!(world.partition().leader, Some(BrokerId(2)), "deleted: {is_deleted}");
+    }
+}
+
+#[test]
+fn a_broker_that_was_unregistered_while_a_topic_was_deleted_does_not_lead_it() {
+    for mut world in [World::of("kept", &[1, 2]), World::with_elr("kept", &[1, 2])] {
+        let topic_id = world.image.topic("kept").unwrap().id;
+        world
+            .run(|image| delete_topics::decide(image, &TestRules, Millis(0), &[topic_id]))
+            .remove(0)
+            .unwrap();
+        world.run(|image| unregister_broker::decide(image, &TestRules, BrokerId(1))).unwrap();
+        world.register(&restored(1)).unwrap();
+        world.run(|image| undelete_topic::decide(image, Millis(0), topic_id)).unwrap();
+        [1, 2].into_iter().for_each(|id| world.reports_directory(id.into(), Uuid([id; 16])));
+        assert_eq!(world.partition().leader, Some(BrokerId(2)));
     }
 }
