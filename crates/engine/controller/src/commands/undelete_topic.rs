@@ -64,10 +64,15 @@ pub(crate) fn decide(
 fn next(image: &MetadataImage, last: &PartitionImage) -> PartitionImage {
     let mut next = PartitionImage::clone(last);
     next.leader = None;
-    // If all replicas crash before one of them leads, only the return of the last leader brings the partition back.
-    if let Some(leader) = last.leader
-        && image.feature_level(ELIGIBLE_LEADER_REPLICAS_VERSION) > 0
-    {
+    if image.feature_level(ELIGIBLE_LEADER_REPLICAS_VERSION) == 0 {
+        // Disabling the feature converts only live topics. Nothing would remove these replicas from the ELR when they fall behind.
+        let eligible = std::mem::take(&mut next.elr);
+        if next.isr.is_empty() {
+            next.isr = eligible;
+        }
+        next.last_known_elr.clear();
+    } else if let Some(leader) = last.leader {
+        // If all replicas crash before one of them leads, only the return of the last leader brings the partition back.
         next.last_known_elr = vec![leader];
     }
     next.leader_epoch.0 += 1;

@@ -69,7 +69,7 @@ impl DeletedTopic {
     pub(crate) fn without_crashed(&self, broker: BrokerId, has_eligible: bool) -> Self {
         let mut topic = TopicImage::clone(&self.topic);
         for partition in &mut topic.partitions {
-            let may_leave = if has_eligible { partition.replicas.len() > 1 } else { partition.isr.len() > 1 };
+            let may_leave = partition.replicas.len() > 1 && (has_eligible || partition.isr != [broker]);
             if may_leave && partition.replicas.contains(&broker) {
                 let partition = Arc::make_mut(partition);
                 partition.isr.retain(|id| *id != broker);

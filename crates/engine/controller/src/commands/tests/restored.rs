@@ -386,3 +386,22 @@ fn a_broker_that_was_unregistered_while_a_topic_was_deleted_does_not_lead_it() {
         assert_eq!(world.partition().leader, Some(BrokerId(2)));
     }
 }
+
+#[test]
+fn an_undeleted_topic_has_no_eligible_replicas_if_the_feature_was_disabled_meanwhile() {
+    for fenced in [&[2][..], &[1, 2]] {
+        let mut world = World::with_elr("kept.min2", &[1, 2]);
+        let topic_id = world.image.topic("kept.min2").unwrap().id;
+        world.silent(fenced);
+        world
+            .run(|image| delete_topics::decide(image, &TestRules, Millis(0), &[topic_id]))
+            .remove(0)
+            .unwrap();
+        world.eligible_leader_replicas(0);
+        world.run(|image| undelete_topic::decide(image, Millis(0), topic_id)).unwrap();
+        assert_eq!(world.partition().elr, []);
+        world.catches_up(1);
+        world.reports_directory(1, Uuid([1; 16]));
+        assert_eq!(world.partition().leader, Some(BrokerId(1)));
+    }
+}
