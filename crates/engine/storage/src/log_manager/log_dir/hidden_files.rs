@@ -10,16 +10,15 @@
 use std::io;
 use std::path::Path;
 
+use super::last_writer::{Facts, LastWriter, RESTORED, is_log};
 use super::meta_copy::{self, META_COPY};
-use super::provenance::{IDENTITY, RESTORED};
 use super::state_files::LOG_STATE;
-use super::{BOOT_ID, CLEAN_SHUTDOWN, LOCK_FILE, is_of_kafka};
-use crate::checkpoint::{RECOVERY_POINT_CHECKPOINT, load_checkpoint, store_text};
+use super::{BOOT_ID, CLEAN_SHUTDOWN};
+use crate::checkpoint::store_text;
 use crate::fs::{Fs, remove_if_exists};
 use crate::journal::Location;
-use crate::log_manager::{METADATA_TOPIC, SCRUB_STATE, parse_dir_name};
+use crate::log_manager::{METADATA_TOPIC, SCRUB_STATE};
 use crate::meta_properties::{META_PROPERTIES, MetaProperties};
-use crate::reserve::RESERVE_FILE;
 
 /// Shows that a controller has kept its metadata log in this directory, and so may have voted with the directory's id.
 pub const QUORUM_MEMBER: &str = ".quorum-member";
@@ -49,35 +48,10 @@ pub(super) fn remove_if_orphaned(fs: &dyn Fs, dir: &Path) -> io::Result<()> {
 
 /// Durably declares a directory restored if Ottla has written its data, and its hidden files are missing. Returns whether it did.
 pub(super) fn declare_if_partial_copy(fs: &dyn Fs, dir: &Path) -> io::Result<bool> {
-    let has = |name| fs.exists(&dir.join(name));
-    if !has(META_PROPERTIES)
-        || [META_COPY, IDENTITY, BOOT_ID, RESERVE_FILE, CLEAN_SHUTDOWN, RESTORED].into_iter().any(has)
-    {
-        return Ok(false);
-    }
-    let is_partial = match load_checkpoint(fs, &dir.join(RECOVERY_POINT_CHECKPOINT)) {
-        // Apache Kafka's has no checksum.
-        Ok(Some((_, has_checksum))) => has_checksum,
-        // A node that was killed leaves its lock file.
-        _ => {
-            !has(LOCK_FILE)
-                && !is_of_kafka(fs, dir)
-                && (has_voted(fs, dir) || fs.read_dir(dir)?.iter().any(|it| is_log(it)))
-        }
-    };
+    let is_partial = fs.exists(&dir.join(META_PROPERTIES))
+        && LastWriter::of(&Facts::gather(fs, dir)?) == LastWriter::OttlaElsewhere;
     if is_partial {
         store_text(fs, &dir.join(RESTORED), "").map_err(io::Error::other)?;
     }
     Ok(is_partial)
-}
-
-/// Returns whether `name` is that of a partition's directory, even a deleted, stray or moving one.
-fn is_log(name: &str) -> bool {
-    let has_suffix = ["-delete", "-stray", "-future"].iter().any(|it| name.ends_with(it));
-    !name.starts_with(METADATA_TOPIC) && (has_suffix || parse_dir_name(name).is_some())
-}
-
-/// Returns whether a controller has run on the directory. A format leaves `quorum-state` zeroed.
-fn has_voted(fs: &dyn Fs, dir: &Path) -> bool {
-    super::lock::first_byte_of_quorum_state(fs, dir).is_ok_and(|first| first != 0)
 }

@@ -3,7 +3,7 @@
 //! ```text
 //! .identity names another file than itself, or .restored exists ─▶ restored, until the broker has registered as such
 //!     and no clean shutdown ─▶ every log is listed in .unverified-copied
-//! none of Ottla's own files, and no clean shutdown ─▶ every log is listed in .unverified-kafka
+//! the last writer is not Ottla, and no clean shutdown ─▶ every log is listed in .unverified-kafka
 //! ```
 //!
 //! A log leaves its list once it has been recovered and the checkpoints describe it, so a crash in between repeats the recovery.
@@ -15,8 +15,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use model::{Offset, TopicPartition};
 use parking_lot::Mutex;
 
+use super::last_writer::{Facts, IDENTITY, LastWriter, RESTORED};
 use super::state_files::LOG_STATE;
-use super::{BOOT_ID, CLEAN_SHUTDOWN, parse_broker_epoch};
+use super::{CLEAN_SHUTDOWN, parse_broker_epoch};
 use crate::checkpoint::{
     CLEANER_OFFSET_CHECKPOINT, Offsets, TextFileError, load_offsets, load_text, store_offsets, store_text,
     unless_malformed,
@@ -25,12 +26,7 @@ use crate::fs::{Fs, Open, remove_if_exists};
 use crate::log_manager::parse_dir_name;
 use crate::meta_properties::META_PROPERTIES;
 use crate::recovery::Origin;
-use crate::reserve::RESERVE_FILE;
 
-/// Contains its own [`Fs::file_identity`], which a copy does not keep.
-pub(crate) const IDENTITY: &str = ".identity";
-/// Created by an operator to declare a directory restored. A volume snapshot keeps file identities, so nothing else reveals it.
-pub const RESTORED: &str = ".restored";
 /// The flush journal was found damaged. That counts as a restore, except for the metadata log, which does not use the journal.
 const JOURNAL_LOST: &str = ".flush-journal-lost";
 /// The clean shutdown marker that a copy arrived with. The first start consumes the marker itself, but may end before it registers.
@@ -89,7 +85,8 @@ impl Provenance {
             remove_if_exists(fs, &dir.join(LOG_STATE))?;
             remove_if_exists(fs, &dir.join(CLEANER_OFFSET_CHECKPOINT))?;
             (unverified.copied, unverified.is_dirty) = (all_logs(fs, dir)?, true);
-        } else if has_identities && !is_clean && ![IDENTITY, BOOT_ID, RESERVE_FILE].into_iter().any(has) {
+        } else if has_identities && !is_clean && LastWriter::of(&Facts::gather(fs, dir)?) != LastWriter::Ottla
+        {
             unverified.of_kafka = all_logs(fs, dir)?;
             unverified.is_dirty = !unverified.of_kafka.is_empty();
         }
