@@ -33,7 +33,6 @@ pub(crate) mod owner_scope;
 pub(crate) mod raise_internal_topics;
 pub(crate) mod reassign_partitions;
 pub(crate) mod register_broker;
-pub(crate) mod restored_broker;
 pub(crate) mod restored_cluster;
 #[cfg(test)]
 mod tests;

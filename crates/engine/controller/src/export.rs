@@ -31,8 +31,8 @@ use security::acl::{Acl, PatternType, Permission};
 use storage::fs::Fs;
 
 use crate::adoption::{has_static_directory, named, tiered_topics};
-use crate::partition_change::is_locating_log;
 use crate::raft::{LastState, METADATA_LOG_DIR, QUORUM_STATE, SnapshotFiles, SnapshotId};
+use crate::replica_evidence::is_locating_log;
 use crate::voters::{Voter, kraft_version};
 pub use compatibility::Compatibility;
 use snapshot::ForeignSnapshot;

@@ -26,6 +26,7 @@ mod placement;
 mod published;
 mod quorum;
 mod raft;
+mod replica_evidence;
 mod tenant_rules;
 #[cfg(test)]
 mod test_rules;

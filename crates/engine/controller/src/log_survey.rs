@@ -17,10 +17,10 @@ use metadata::{MetadataImage, PartitionImage};
 use model::{BrokerEpoch, BrokerId, LeaderEpoch, Offset, Uuid};
 use protocol::tags;
 use protocol::unclean_election::{LogEnd, PARTITIONS_MAX, ReplicaLog};
-use storage::log_manager::INCOMPLETE_DIR;
 use timebase::Monotonic;
 
-use crate::partition_change::{is_locating_log, is_online};
+use crate::partition_change::is_online;
+use crate::replica_evidence::{is_locating_log, is_log_short};
 
 /// Time that an automatic election waits for offline replicas, so that the first broker of a starting cluster does not win.
 pub(crate) const OFFLINE_GRACE_MS: i64 = 5_000;
@@ -33,7 +33,7 @@ type Position = (i32, i64);
 /// The origin of an unclean election.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Trigger<'a> {
-    /// The topic's `unclean.leader.election.enable`, or the return of the last known leader.
+    /// The topic's `unclean.leader.election.enable`, or the return of the awaited replicas.
     Automatic,
     /// An ElectLeaders request. If no replica with a log is online, one of the `intact` brokers, which have no offline log
     /// directory, may lead with an empty log on a replaced disk. The other replicas then truncate theirs.
@@ -108,7 +108,7 @@ impl LogSurvey {
         let mut candidates = self.update(now, image, id, partition);
         let first_asked_at = candidates.iter().map(|it| it.asked_at).min();
         // A short log opens within seconds of losing its eligibility, and may be the longest.
-        let is_opening = |id| partition.directory(id) == Some(INCOMPLETE_DIR) && !partition.is_electable(id);
+        let is_opening = |id| is_log_short(partition, id) && !partition.is_electable(id);
         let searching = partition
             .replicas
             .iter()

@@ -12,17 +12,22 @@
 //! undelete      a replica that is searching for an undeleted topic's files cannot lead, and leaves the ISR when another leads
 //! ```
 //!
+//! [`PartitionImage::apply_completeness`] has the rules for replicas that may have lost records.
+//!
 //! Pure. The image must already include the command's changes to the brokers.
 
+use std::borrow::Cow;
+
 use metadata::{
-    ELIGIBLE_LEADER_REPLICAS_VERSION, LeaderRecoveryState, MetadataImage, MetadataRecord, MoveTerms,
-    PartitionImage, effective_min_isr,
+    Awaited, Completeness, ELIGIBLE_LEADER_REPLICAS_VERSION, LeaderRecoveryState, MetadataImage,
+    MetadataRecord, MoveTerms, PartitionImage, effective_min_isr,
 };
 use model::{BrokerId, Uuid};
 use protocol::records::metadata::partition_change_record::PartitionChangeRecord;
 use protocol::tags;
 
 use crate::config_rules::ConfigRules;
+use crate::replica_evidence::{is_locating_log, is_log_lost};
 use crate::topic_rules::TopicRules;
 
 /// The kind of leader election.
@@ -43,20 +48,14 @@ pub(crate) struct PartitionChange<'a> {
     rules: TopicRules,
     keeps_eligible: bool,
     before: &'a PartitionImage,
+    /// `before`, without the leadership and membership of a replica that may have lost records.
+    trusted: Cow<'a, PartitionImage>,
     topic_id: Uuid,
     index: i32,
     election: Election,
     /// The replica that leads if it can, in place of the current leader.
     successor: Option<BrokerId>,
     is_new_leadership: bool,
-    /// A broker that shut down uncleanly and may have lost the records it acknowledged last.
-    distrusted: Option<BrokerId>,
-    /// Is known to lack committed records, so only an unclean election may choose it.
-    disqualified: Option<BrokerId>,
-    /// Counts as the last known leader, whose return makes the controller compare the logs.
-    last_resort: Option<BrokerId>,
-    /// Without a leader, all replicas count as last known leaders.
-    compares_all: bool,
     replicas: Vec<BrokerId>,
     adding: Vec<BrokerId>,
     removing: Vec<BrokerId>,
@@ -80,15 +79,12 @@ impl<'a> PartitionChange<'a> {
             rules,
             keeps_eligible: image.feature_level(ELIGIBLE_LEADER_REPLICAS_VERSION) > 0,
             before,
+            trusted: Cow::Borrowed(before),
             topic_id,
             index,
             election: Election::Any,
             successor: None,
             is_new_leadership: false,
-            distrusted: None,
-            disqualified: None,
-            last_resort: None,
-            compares_all: false,
             replicas: before.replicas.clone(),
             adding: before.adding.clone(),
             removing: before.removing.clone(),
@@ -138,44 +134,23 @@ impl<'a> PartitionChange<'a> {
         self
     }
 
-    /// Removes the broker from the ISR.
+    /// Removes a replica that stops replicating from the ISR. It keeps its records, so it may stay electable.
     #[must_use]
-    pub(crate) fn without(mut self, id: BrokerId) -> Self {
+    pub(crate) fn leave_isr(mut self, id: BrokerId) -> Self {
         self.isr.retain(|member| *member != id);
         self
     }
 
-    /// Removes the broker from the ISR and the ELR, because it may have lost acknowledged records.
+    /// Stops counting on a replica as far as its completeness requires.
     #[must_use]
-    pub(crate) fn distrust(mut self, id: BrokerId) -> Self {
-        self.distrusted = Some(id);
-        self.elr.retain(|member| *member != id);
-        self.without(id)
-    }
-
-    /// Like [`Self::distrust`], but also removes the broker as the last member of the ISR and as the last known leader.
-    #[must_use]
-    pub(crate) fn disqualify(mut self, id: BrokerId) -> Self {
-        self.disqualified = Some(id);
-        self.distrust(id)
-    }
-
-    /// Replaces the claim of the last in-sync or eligible replica by an automatic unclean election, if the cluster can make one.
-    #[must_use]
-    pub(crate) fn compare_with(mut self, id: BrokerId) -> Self {
-        let is_member = self.isr.contains(&id) || self.elr.contains(&id);
-        if !self.keeps_eligible || !is_member || self.replicas.len() == 1 {
+    pub(crate) fn completeness(mut self, id: BrokerId, completeness: Completeness) -> Self {
+        if completeness == Completeness::Complete {
             return self;
         }
-        self.last_resort = Some(id);
-        self.distrust(id)
-    }
-
-    /// Disqualifies a replica whose log is short. If no complete one is left, the longest log is elected once all replicas are online.
-    #[must_use]
-    pub(crate) fn incomplete(mut self, id: BrokerId) -> Self {
-        self.compares_all = self.keeps_eligible;
-        self.disqualify(id)
+        self.trusted.to_mut().apply_completeness(self.image, id, completeness);
+        self.elr.retain(|member| self.trusted.elr.contains(member));
+        // A last member returns to the ISR in `build`, too late to complete a reassignment that would delete the other replicas.
+        if self.replicas == [id] && self.trusted.is_electable(id) { self } else { self.leave_isr(id) }
     }
 
     /// The leader gets a new epoch even if it stays.
@@ -222,8 +197,7 @@ impl<'a> PartitionChange<'a> {
         self.track_eligible();
         if self.isr.is_empty() && !self.keeps_eligible {
             // The last ISR members stay and may lead: no other replica is known to have more records.
-            let stays = |id: &&BrokerId| self.replicas.contains(id) && self.disqualified != Some(**id);
-            self.isr = self.before.isr.iter().filter(stays).copied().collect();
+            self.isr = self.trusted.isr.iter().copied().filter(|id| self.replicas.contains(id)).collect();
         }
         let (leader, is_unclean) = self.elect();
         let has_lost_replicas = self.before.replicas.iter().any(|id| !self.replicas.contains(id));
@@ -247,7 +221,7 @@ impl<'a> PartitionChange<'a> {
         if self.recovery != self.before.leader_recovery_state {
             record.leader_recovery_state = self.recovery as i8;
         }
-        self.note_last_leader(&mut record, leader);
+        self.note_awaited(&mut record, leader);
         self.note_replicas(&mut record);
         if let Some(empty) = leader.filter(|leader| !is_online(self.image, self.before, *leader)) {
             let directory = |id: &BrokerId| {
@@ -306,13 +280,12 @@ impl<'a> PartitionChange<'a> {
             self.elr.clear();
             return;
         }
-        for member in &self.before.isr {
+        for member in &self.trusted.isr {
             if !self.elr.contains(member) {
                 self.elr.push(*member);
             }
         }
-        let (isr, replicas, distrusted) = (&self.isr, &self.replicas, self.distrusted);
-        self.elr.retain(|id| !isr.contains(id) && replicas.contains(id) && distrusted != Some(*id));
+        self.elr.retain(|id| !self.isr.contains(id) && self.replicas.contains(id));
     }
 
     fn has_min_isr(&self) -> bool {
@@ -345,7 +318,7 @@ impl<'a> PartitionChange<'a> {
         }
         if leader.is_some() {
             // A replica whose log failed to open may discard it, but only once it is not eligible.
-            self.elr.retain(|id| self.before.directory(*id) != Some(Uuid::LOST_DIR));
+            self.elr.retain(|id| !is_log_lost(self.before, *id));
         }
         (leader, is_unclean)
     }
@@ -376,26 +349,17 @@ impl<'a> PartitionChange<'a> {
         }
     }
 
-    fn note_last_leader(&self, record: &mut PartitionChangeRecord, leader: Option<BrokerId>) {
-        let known = &self.before.last_known_elr;
-        let last_leader = self
-            .before
-            .leader
-            .filter(|last| self.disqualified != Some(*last) && self.replicas.contains(last));
-        // The ISR may keep members that cannot lead yet. If those crash too, only this tells who led last.
-        let is_left_leaderless =
-            self.keeps_eligible && leader.is_none() || record.isr.as_deref() == Some(&[]);
-        if self.compares_all && leader.is_none() {
-            record.last_known_elr = (*known != self.replicas).then(|| numbers(&self.replicas));
-        } else if let Some(last) = self.last_resort.or(last_leader.filter(|_| is_left_leaderless)) {
-            if **known != [last] {
-                record.last_known_elr = Some(vec![last.0]);
-            }
-        } else if known
-            .iter()
-            .any(|last| leader.is_some() || known.len() == 1 && self.disqualified == Some(*last))
-        {
-            record.last_known_elr = Some(Vec::new());
+    fn note_awaited(&self, record: &mut PartitionChangeRecord, leader: Option<BrokerId>) {
+        let last_leader =
+            self.trusted.leader.filter(|last| self.keeps_eligible && self.replicas.contains(last));
+        let awaited = match self.trusted.awaited() {
+            _ if leader.is_some() => Vec::new(),
+            all @ Awaited::AllReplicas(_) => all.encode(),
+            // The ISR may keep members that cannot lead yet. If those crash too, only this tells who led last.
+            other => last_leader.map_or(other, Awaited::LastLeader).encode(),
+        };
+        if awaited != self.before.last_known_elr {
+            record.last_known_elr = Some(numbers(&awaited));
         }
     }
 
@@ -422,11 +386,6 @@ impl<'a> PartitionChange<'a> {
 pub(crate) fn is_online(image: &MetadataImage, partition: &PartitionImage, id: BrokerId) -> bool {
     let directory = partition.directory(id).unwrap_or(Uuid::UNASSIGNED_DIR);
     image.broker(id).is_some_and(|broker| broker.is_active() && broker.has_online(directory))
-}
-
-/// Returns whether the broker is still searching for the log of a deleted topic that is being undeleted.
-pub(crate) fn is_locating_log(partition: &PartitionImage, id: BrokerId) -> bool {
-    partition.directory(id) == Some(Uuid::DELETED_DIR)
 }
 
 /// Applies `change` to every partition that matches the predicate, and returns the records.

@@ -22,6 +22,7 @@ pub use image::broker::{
     restored_incarnation_id, write_topic_defaults,
 };
 pub use image::client_quota::{QuotaEntity, QuotaValues};
+pub use image::completeness::{Awaited, Completeness};
 pub use image::delegation_token::DelegationToken;
 pub use image::deleted_topic::{
     DeletedTopic, crash_in_deleted_topics, distrust_in_deleted_topics, forget_topics, remove_topic,

@@ -19,6 +19,7 @@ use protocol::tags;
 use crate::delta::{MetadataDelta, TopicDelta};
 use crate::image::broker::BrokerImage;
 use crate::image::client_quota::QuotaEntity;
+use crate::image::completeness::Completeness;
 use crate::image::delegation_token::DelegationToken;
 use crate::image::deleted_topic::DeletedTopic;
 use crate::image::governance::holds_governance;
@@ -309,20 +310,22 @@ impl Replay {
 
     fn distrust_in_deleted_topics(&mut self, record: &NoOpRecord) {
         let Some(broker) = record.unknown_tags.read(tags::OUTDATED_BROKER) else { return };
-        let has_eligible = self.image.feature_level(crate::ELIGIBLE_LEADER_REPLICAS_VERSION) > 0;
         for (id, deleted) in &self.image.deleted_topics.clone() {
-            let changed = deleted
-                .without_outdated(broker, has_eligible, |other| self.image.broker(other).map(Arc::as_ref));
+            let image = &self.image;
+            let changed = deleted.with_completeness(image, broker, |partition| {
+                // No reassignment removes a decommissioned broker from a deleted topic.
+                let registered = partition.replicas.iter().copied().filter(|id| image.broker(*id).is_some());
+                Completeness::of_backup(image, partition, broker, registered)
+            });
             self.image.deleted_topics.insert_mut(*id, Arc::new(changed));
         }
     }
 
     fn crash_in_deleted_topics(&mut self, record: &NoOpRecord) {
         let Some((broker, ids)) = record.unknown_tags.read(tags::CRASHED_BROKER) else { return };
-        let has_eligible = self.image.feature_level(crate::ELIGIBLE_LEADER_REPLICAS_VERSION) > 0;
         for id in ids {
             let Some(deleted) = self.image.deleted_topics.get(&id) else { continue };
-            let changed = deleted.without_crashed(broker, has_eligible);
+            let changed = deleted.with_completeness(&self.image, broker, |_| Completeness::Crashed);
             self.image.deleted_topics.insert_mut(id, Arc::new(changed));
         }
     }

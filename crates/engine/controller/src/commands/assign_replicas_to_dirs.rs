@@ -1,14 +1,14 @@
 //! AssignReplicasToDirs (KIP-858): a broker with several log directories reports which one holds each of its
 //! replicas.
 
-use metadata::{MetadataImage, MetadataRecord};
+use metadata::{Completeness, MetadataImage, MetadataRecord};
 use model::{BrokerId, Uuid};
 use protocol::records::metadata::partition_change_record::PartitionChangeRecord;
-use storage::log_manager::INCOMPLETE_DIR;
 
 use crate::config_rules::ConfigRules;
 use crate::decision::Decision;
-use crate::partition_change::{PartitionChange, image_with, is_locating_log};
+use crate::partition_change::{PartitionChange, image_with};
+use crate::replica_evidence::completeness_in;
 
 /// The log directory of a replica.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -32,47 +32,22 @@ pub(crate) fn decide(
     let elected = assignments.iter().filter_map(|assignment| {
         let topic = after.topic_by_id(assignment.topic_id)?;
         let partition = topic.partition(assignment.partition)?;
+        let before = image.topic_by_id(topic.id)?.partition(assignment.partition)?;
         let works = after.broker(id).is_some_and(|broker| broker.has_online(assignment.directory));
-        let is_lost = !works && partition.is_electable(id);
-        let is_suspect = partition.replicas.len() > 1
-            && partition.elr.contains(&id)
-            && was_missing(image, id, *assignment);
+        let completeness = completeness_in(image, before, id, assignment.directory);
+        let is_affected = partition.is_electable(id) && (!works || completeness != Completeness::Complete);
         // A leaderless partition may have been waiting for a working directory.
-        if !is_lost && !is_suspect && partition.leader.is_some() {
+        if !is_affected && partition.leader.is_some() {
             return None;
         }
         let topic_rules = rules.topic_rules(&after, &topic.name);
         let place = (topic.id, assignment.partition);
         let change = PartitionChange::of(&after, topic_rules, place, partition);
-        // A replica without its files starts empty. It must not count as complete if another replica may be.
-        let has_others = partition.electable().any(|other| *other != id);
-        let change = if is_lost && assignment.directory == INCOMPLETE_DIR {
-            change.incomplete(id)
-        } else if is_suspect || !works && has_others && was_locating_log(image, id, *assignment) {
-            change.distrust(id)
-        } else if is_lost {
-            change.without(id)
-        } else {
-            change
-        };
+        let change = if is_affected { change.completeness(id, completeness).leave_isr(id) } else { change };
         change.build()
     });
     records.extend(elected);
     Decision { records, answer: () }
-}
-
-/// Returns whether the broker was searching for the log of a deleted topic that is being undeleted.
-fn was_locating_log(image: &MetadataImage, id: BrokerId, assignment: DirectoryAssignment) -> bool {
-    let topic = image.topic_by_id(assignment.topic_id);
-    let partition = topic.and_then(|topic| topic.partition(assignment.partition));
-    partition.is_some_and(|partition| is_locating_log(partition, id))
-}
-
-/// Returns whether the replica's previous directory is gone. Its new log may be empty, so it is no eligible leader.
-fn was_missing(image: &MetadataImage, id: BrokerId, assignment: DirectoryAssignment) -> bool {
-    let topic = image.topic_by_id(assignment.topic_id);
-    let partition = topic.and_then(|topic| topic.partition(assignment.partition));
-    partition.is_some_and(|partition| image.is_directory_missing(partition, id))
 }
 
 /// Returns the record that moves a replica to a directory, unless it is there already or does not exist.

@@ -21,7 +21,7 @@ pub(crate) fn decide(
     let mut records: Vec<MetadataRecord> = vec![change((id, epoch), CONTROLLED_SHUTDOWN)];
     let after = image_with(image, &records);
     let changes =
-        change_all(&after, rules, |partition| partition.isr.contains(&id), |change| change.without(id));
+        change_all(&after, rules, |partition| partition.isr.contains(&id), |change| change.leave_isr(id));
     records.extend(changes);
     Decision { records, answer: () }
 }

@@ -1,7 +1,7 @@
 //! Runs the unclean elections that need no operator: in topics with `unclean.leader.election.enable`, and in partitions whose
-//! last known leader is back while no replica is known to have all committed records.
+//! awaited replicas are back while no replica is known to have all committed records.
 
-use metadata::{MetadataImage, MetadataRecord, PartitionImage, TopicImage};
+use metadata::{MetadataImage, MetadataRecord, TopicImage};
 use model::BrokerId;
 use timebase::Monotonic;
 
@@ -36,8 +36,8 @@ pub(crate) fn choose<'a>(
     for topic in image.topics() {
         let mut is_enabled = None;
         for (index, partition) in (0..).zip(&topic.partitions).filter(|(_, it)| it.leader.is_none()) {
-            let is_allowed = is_last_leader_back(image, partition)
-                || are_all_restored(image, partition)
+            let awaited = partition.replicas_to_await(image);
+            let is_allowed = awaited.is_some_and(|ids| ids.iter().all(|id| is_online(image, partition, *id)))
                 || *is_enabled
                     .get_or_insert_with(|| rules.topic_rules(image, &topic.name).unclean_leader_election);
             if is_allowed
@@ -67,21 +67,4 @@ pub(super) fn elect(
     tracing::warn!(topic = %topic.name, partition = index, %leader, ?log_ends, "unclean leader election; records that the new leader lacks are lost");
     let rules = rules.topic_rules(image, &topic.name);
     PartitionChange::of(image, rules, id, partition).election(Election::Unclean(leader)).build()
-}
-
-/// Returns whether waiting for further replicas is pointless: none is known to be complete, and the last leader is online. Only
-/// clusters with eligible leader replicas record the last leader. If its log was short, they record all replicas instead.
-fn is_last_leader_back(image: &MetadataImage, partition: &PartitionImage) -> bool {
-    let mut awaited = partition.last_known_elr.iter().filter(|id| partition.replicas.contains(id)).peekable();
-    partition.isr.is_empty()
-        && partition.elr.is_empty()
-        && awaited.peek().is_some()
-        && awaited.all(|id| is_online(image, partition, *id))
-}
-
-/// Returns whether every replica is a backup, and online. If the out-of-sync one registers last, no other is left as the last known leader.
-fn are_all_restored(image: &MetadataImage, partition: &PartitionImage) -> bool {
-    let is_restored = |id: BrokerId| image.broker(id).is_some_and(|it| it.is_restored());
-    partition.electable().next().is_none()
-        && partition.replicas.iter().all(|id| is_restored(*id) && is_online(image, partition, *id))
 }

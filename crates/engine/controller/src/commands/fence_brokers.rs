@@ -27,7 +27,7 @@ pub(crate) fn decide(
         &after,
         rules,
         |partition| partition.isr.iter().any(|id| fenced.contains(id)),
-        |change| fenced.iter().fold(change, |change, id| change.without(*id)),
+        |change| fenced.iter().fold(change, |change, id| change.leave_isr(*id)),
     );
     records.extend(changes);
     Decision { records, answer: () }

@@ -38,7 +38,7 @@ pub(crate) fn decide(
     let changes = change_all(&after, rules, is_affected, |change| {
         let is_excluded =
             after.excludes_full_replica(change.before(), id, change.rules().min_insync_replicas);
-        if is_excluded { change.without(id) } else { change }
+        if is_excluded { change.leave_isr(id) } else { change }
     });
     let answer = changes.len();
     records.extend(changes);

@@ -47,7 +47,7 @@ pub(super) fn decide(
     let elect = |id: BrokerId| {
         let change = PartitionChange::of(image, rules, key, partition);
         // The old leader may be unable to reach its successor, who would then wait for it. Otherwise it rejoins at once.
-        let change = if partition.isr.len() > minimum { change.without(leader) } else { change };
+        let change = if partition.isr.len() > minimum { change.leave_isr(leader) } else { change };
         let record = change.successor(id).build()?;
         matches!(&record, MetadataRecord::PartitionChange(it) if it.leader == id.0).then_some((id, record))
     };

@@ -41,7 +41,7 @@ pub(crate) fn decide(
         let topic_rules = rules.topic_rules(&after, &topic.name);
         // The last member stays in the ISR, because its directory holds the committed records once it is back
         // online.
-        let change = PartitionChange::of(&after, topic_rules, (*topic_id, *index), partition).without(id);
+        let change = PartitionChange::of(&after, topic_rules, (*topic_id, *index), partition).leave_isr(id);
         records.extend(change.build());
     }
     Decision { records, answer: () }

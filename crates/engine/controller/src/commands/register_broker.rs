@@ -9,7 +9,7 @@
 //! consumers find out by the epoch. If it did not stop cleanly, it leaves the ISRs in which acknowledged records may have been
 //! in its page cache alone (KIP-966); with `flush.messages=1` they were on its disk, and it is trusted if it still has it. The
 //! setting that counts is that of the crashed process, which the previous registration holds. A broker that was restored from a
-//! backup is never trusted: see `restored_broker.rs`.
+//! backup is never trusted: see `replica_evidence.rs`.
 
 use std::sync::Arc;
 
@@ -26,10 +26,10 @@ use protocol::tags;
 
 use super::assign_replicas_to_dirs::{DirectoryAssignment, assigned};
 use super::change_node_state::decommissioned_message;
-use super::restored_broker::{is_last_resort, is_outdated};
 use crate::config_rules::ConfigRules;
 use crate::decision::Decision;
-use crate::partition_change::{PartitionChange, change_all, image_with, is_locating_log};
+use crate::partition_change::{PartitionChange, change_all, image_with};
+use crate::replica_evidence::Restart;
 
 #[derive(Clone, Debug)]
 pub struct BrokerRegistration {
@@ -76,31 +76,26 @@ pub(crate) fn decide(
     records.extend(pin_to_replaced_disk(image, broker));
     let after = image_with(image, &records);
     let id = broker.id;
-    let is_outdated = is_outdated(image, (id, broker.incarnation_id), broker.previous_epoch);
-    if is_outdated && image.deleted_topic_count() > 0 {
+    let restart = Restart::decode(image, (id, broker.incarnation_id), broker.previous_epoch);
+    if restart == Restart::FromBackup && image.deleted_topic_count() > 0 {
         records.push(distrust_in_deleted_topics(id));
     }
     let is_concerned = |partition: &PartitionImage| {
         let is_open = !broker.is_fenced && partition.leader.is_none();
-        let was_last = is_outdated && partition.last_known_elr.contains(&id);
-        is_open || was_last || partition.is_electable(id)
+        let is_awaited = restart == Restart::FromBackup && partition.last_known_elr.contains(&id);
+        is_open || is_awaited || partition.is_electable(id)
     };
-    let crashed = image.broker(id).filter(|known| Some(known.epoch) != broker.previous_epoch);
+    let crashed = image.broker(id).filter(|_| restart != Restart::Clean);
     records.extend(crashed.and_then(|crashed| record_crash_in_deleted_topics(image, rules, crashed)));
     records.extend(change_all(&after, rules, is_concerned, |change| {
-        if is_outdated && !is_last_resort(image, change.before(), id) {
-            return change.disqualify(id);
-        }
-        // The others may have been restored long ago, and have caught up since.
-        let change = if is_outdated { change.compare_with(id) } else { change };
-        let is_trusted = crashed.is_none_or(|crashed| {
-            let has_fsynced = image.topic_by_id(change.topic_id()).is_some_and(|topic| {
+        let has_fsynced = || {
+            crashed.zip(image.topic_by_id(change.topic_id())).is_some_and(|(crashed, topic)| {
                 let configs = image.configs(&ConfigResource::topic(Arc::clone(&topic.name)));
                 rules.acks_are_durable(image, (&topic.name, configs), crashed)
-            });
-            has_acknowledged_records(change.before(), broker, has_fsynced)
-        });
-        hand_over(change, broker, is_trusted)
+            })
+        };
+        let completeness = restart.completeness(image, change.before(), (id, &broker.log_dirs), has_fsynced);
+        hand_over(change.completeness(id, completeness), broker)
     }));
     Decision { records, answer: Ok(BrokerEpoch(next_offset.0)) }
 }
@@ -139,15 +134,10 @@ fn pin_to_replaced_disk(image: &MetadataImage, broker: &BrokerRegistration) -> V
 }
 
 /// Hands the leadership and ISR membership of the broker's old process to the new one, or to other replicas.
-fn hand_over<'a>(
-    change: PartitionChange<'a>,
-    broker: &BrokerRegistration,
-    is_trusted: bool,
-) -> PartitionChange<'a> {
+fn hand_over<'a>(change: PartitionChange<'a>, broker: &BrokerRegistration) -> PartitionChange<'a> {
     let id = broker.id;
-    let change = if is_trusted { change } else { change.distrust(id) };
     if broker.is_fenced {
-        change.without(id)
+        change.leave_isr(id)
     } else if change.before().leader == Some(id) {
         change.new_leadership()
     } else {
@@ -201,20 +191,6 @@ fn is_second_process(registered: &BrokerImage, broker: &BrokerRegistration) -> b
         && !registered.fenced
         && !registered.log_dirs.is_empty()
         && !shares_dir
-}
-
-/// Returns whether the broker still has everything it acknowledged despite an unclean shutdown. A sole
-/// replica is always trusted.
-fn has_acknowledged_records(
-    partition: &PartitionImage,
-    broker: &BrokerRegistration,
-    has_fsynced: bool,
-) -> bool {
-    let directory = partition.directory(broker.id).filter(|directory| !directory.is_reserved());
-    // A replica of an undeleted topic leads only if it finds its files.
-    let has_its_log = directory.is_some_and(|directory| broker.log_dirs.contains(&directory))
-        || is_locating_log(partition, broker.id);
-    partition.replicas.len() == 1 || has_fsynced && has_its_log
 }
 
 fn registration(broker: &BrokerRegistration, next_offset: Offset) -> MetadataRecord {

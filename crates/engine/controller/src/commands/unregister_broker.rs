@@ -1,6 +1,8 @@
 //! Unregisters a broker that has been removed permanently (KIP-588).
 
-use metadata::{ConfigResource, MetadataImage, MetadataRecord, crash_in_deleted_topics, node_state_record};
+use metadata::{
+    Completeness, ConfigResource, MetadataImage, MetadataRecord, crash_in_deleted_topics, node_state_record,
+};
 use model::{ApiError, BrokerId, ErrorCode, Uuid};
 use protocol::records::metadata::unregister_broker_record::UnregisterBrokerRecord;
 
@@ -43,8 +45,12 @@ pub(crate) fn decide(
         records.push(crash_in_deleted_topics(id, &affected));
     }
     let without = image_with(image, &records);
-    let changes =
-        change_all(&without, rules, |partition| partition.is_electable(id), |change| change.distrust(id));
+    let changes = change_all(
+        &without,
+        rules,
+        |partition| partition.is_electable(id),
+        |change| change.completeness(id, Completeness::Missing),
+    );
     records.extend(changes);
     Decision { records, answer: Ok(()) }
 }

@@ -53,12 +53,12 @@ fn unchanged_partition_writes_no_record() {
     let image = image();
     assert_eq!(applied(&image, |change| change), None);
     assert_eq!(applied(&image, |change| change.election(Election::Preferred)), None);
-    assert_eq!(applied(&image, |change| change.without(BrokerId(9))), None);
+    assert_eq!(applied(&image, |change| change.leave_isr(BrokerId(9))), None);
 }
 
 #[test]
 fn a_shrink_keeps_the_leader_and_its_epoch() {
-    let after = applied(&image(), |change| change.without(BrokerId(2))).unwrap();
+    let after = applied(&image(), |change| change.leave_isr(BrokerId(2))).unwrap();
     assert_eq!(after.isr, [BrokerId(1), BrokerId(3)]);
     assert_eq!((after.leader, after.leader_epoch.0, after.partition_epoch), (Some(BrokerId(1)), 0, 1));
 }

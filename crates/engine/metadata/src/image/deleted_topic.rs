@@ -16,8 +16,9 @@ use protocol::records::metadata::no_op_record::NoOpRecord;
 use protocol::records::metadata::remove_topic_record::RemoveTopicRecord;
 use protocol::tags;
 
-use super::broker::BrokerImage;
-use super::topic::TopicImage;
+use super::MetadataImage;
+use super::completeness::Completeness;
+use super::topic::{PartitionImage, TopicImage};
 use crate::MetadataRecord;
 use config_resource::ConfigImage;
 
@@ -31,53 +32,17 @@ pub struct DeletedTopic {
 }
 
 impl DeletedTopic {
-    /// Returns the topic with `broker` neither in sync, eligible nor leading, even where it was the only such replica: one that was
-    /// out of sync is probably newer than the backup. If all other replicas are unregistered or outdated as well, it becomes the
-    /// last known leader, so that the logs are compared. Without eligible leader replicas, it then stays.
-    pub(crate) fn without_outdated<'a>(
+    /// Returns the topic with the completeness of each of the broker's replicas applied, as in a live topic.
+    pub(crate) fn with_completeness(
         &self,
+        image: &MetadataImage,
         broker: BrokerId,
-        has_eligible: bool,
-        registration_of: impl Fn(BrokerId) -> Option<&'a BrokerImage>,
+        completeness_of: impl Fn(&PartitionImage) -> Completeness,
     ) -> Self {
         let mut topic = TopicImage::clone(&self.topic);
-        for partition in &mut topic.partitions {
-            let is_member = |id: BrokerId| partition.is_electable(id);
-            let mut others =
-                partition.replicas.iter().filter(|id| **id != broker).filter_map(|id| registration_of(*id));
-            let is_last_resort = !others.any(|other| is_member(other.id) || !other.is_restored());
-            let is_compared =
-                is_last_resort && has_eligible && is_member(broker) && partition.replicas.len() > 1;
-            if partition.replicas.contains(&broker) && (!is_last_resort || is_compared) {
-                let partition = Arc::make_mut(partition);
-                partition.isr.retain(|id| *id != broker);
-                partition.elr.retain(|id| *id != broker);
-                if partition.last_known_elr == [broker] {
-                    partition.last_known_elr.clear();
-                }
-                partition.leader = partition.leader.filter(|id| *id != broker);
-                if is_compared {
-                    partition.last_known_elr = vec![broker];
-                }
-            }
-        }
-        Self { topic: Arc::new(topic), ..self.clone() }
-    }
-
-    /// Returns the topic with `broker` neither in sync nor eligible, as after its crash in a live topic. It stays as the last known
-    /// leader, or without eligible leader replicas as the last member of the ISR.
-    pub(crate) fn without_crashed(&self, broker: BrokerId, has_eligible: bool) -> Self {
-        let mut topic = TopicImage::clone(&self.topic);
-        for partition in &mut topic.partitions {
-            let may_leave = partition.replicas.len() > 1 && (has_eligible || partition.isr != [broker]);
-            if may_leave && partition.replicas.contains(&broker) {
-                let partition = Arc::make_mut(partition);
-                partition.isr.retain(|id| *id != broker);
-                partition.elr.retain(|id| *id != broker);
-                if partition.leader.take_if(|id| *id == broker).is_some() && has_eligible {
-                    partition.last_known_elr = vec![broker];
-                }
-            }
+        for partition in topic.partitions.iter_mut().filter(|it| it.replicas.contains(&broker)) {
+            let completeness = completeness_of(partition);
+            Arc::make_mut(partition).apply_completeness(image, broker, completeness);
         }
         Self { topic: Arc::new(topic), ..self.clone() }
     }
@@ -105,7 +70,7 @@ pub fn distrust_in_deleted_topics(broker: BrokerId) -> MetadataRecord {
     NoOpRecord { unknown_tags: UnknownTags::of(tags::OUTDATED_BROKER, &broker) }.into()
 }
 
-/// Builds the record that keeps a crashed broker from counting as complete if these deleted topics are undeleted.
+/// Builds the record that keeps a crashed or unregistered broker from counting as complete if these deleted topics are undeleted.
 #[must_use]
 pub fn crash_in_deleted_topics(broker: BrokerId, topics: &[Uuid]) -> MetadataRecord {
     NoOpRecord { unknown_tags: UnknownTags::of(tags::CRASHED_BROKER, &(broker, topics.to_vec())) }.into()

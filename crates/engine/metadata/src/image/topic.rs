@@ -51,6 +51,7 @@ pub struct PartitionImage {
     /// Subset of `replicas`. Empty only when the eligible leader replicas are kept instead.
     pub isr: Vec<BrokerId>,
     pub elr: Vec<BrokerId>,
+    /// The stored form of [`Self::awaited`].
     pub last_known_elr: Vec<BrokerId>,
     /// Replicas that a running reassignment removes.
     pub removing: Vec<BrokerId>,

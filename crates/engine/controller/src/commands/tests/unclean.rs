@@ -229,3 +229,19 @@ fn no_unclean_election_while_a_complete_replica_locates_its_log() {
     world.force_election(&[], &[]).unwrap();
     assert_eq!(world.leader_id(), Some(2));
 }
+
+/// The worked example of `metadata`'s `completeness` module.
+#[test]
+fn the_longest_log_leads_once_the_last_leader_is_back_from_a_power_cut() {
+    let mut world = World::with_elr("cached.min2", &[1, 2, 3]);
+    world.silent(&[3]);
+    world.silent(&[1, 2]);
+    assert_eq!(world.state(), "none/1 isr  elr 1,2 last 1");
+    for (id, state) in [(2, "none/1 isr  elr 1 last 1"), (1, "none/1 isr  elr  last 1")] {
+        world.restarts(id, None);
+        world.catches_up(id);
+        assert_eq!(world.state(), state);
+    }
+    world.elect_automatically(&[(1, 0, 90), (2, 0, 100)]);
+    assert_eq!(world.state(), "2!/2 isr 2 elr  last ");
+}
