@@ -26,6 +26,7 @@ mod group_members;
 mod groups;
 mod init_producer_id;
 mod ledger;
+mod legacy;
 mod list_offsets;
 mod metadata;
 mod offsets;
@@ -83,22 +84,27 @@ const CASES: [Cases; 26] = [
 
 #[test]
 fn responses_match_apache_kafka() {
-    compare(&[], &CASES);
+    compare(Broker::kafka, &[], &CASES);
 }
 
 #[test]
 fn acl_denials_match_apache_kafka() {
-    compare(&denied::CONFIG, &[("denied", denied::cases)]);
+    compare(Broker::kafka, &denied::CONFIG, &[("denied", denied::cases)]);
+}
+
+#[test]
+fn legacy_versions_match_apache_kafka_3() {
+    compare(Broker::kafka_3, &denied::CONFIG, &[("legacy", legacy::cases)]);
 }
 
 /// Runs the case files in order on one broker, with `config` added to its settings.
-fn compare(config: &[&str], files: &[Cases]) {
+fn compare(kafka: fn(&[&str]) -> Broker, config: &[&str], files: &[Cases]) {
     let config = [&broker::CONFIG[..], config].concat();
     if is_recording() {
-        run(Broker::kafka(&config), Ledger::new(Mode::Record, &config), files);
+        run(kafka(&config), Ledger::new(Mode::Record, &config), files);
     }
     let is_self_test = std::env::var("OTTLA_COMPARE_WITH").is_ok_and(|with| with == "kafka");
-    let broker = if is_self_test { Broker::kafka(&config) } else { Broker::ottla(&config) };
+    let broker = if is_self_test { kafka(&config) } else { Broker::ottla(&config) };
     run(broker, Ledger::new(Mode::Replay, &config), files).finish();
 }
 

@@ -44,6 +44,14 @@ impl Broker {
         Self { process: Process::Kafka(Oracle::start(config)), client: None, last_request: "" }
     }
 
+    pub(super) fn kafka_3(config: &[&str]) -> Self {
+        Self {
+            process: Process::Kafka(Oracle::start_release("3.9.1", config)),
+            client: None,
+            last_request: "",
+        }
+    }
+
     pub(super) fn ottla(config: &[&str]) -> Self {
         let process = BrokerProcess::start(&[config, &["node.id=1"]].concat());
         Self { process: Process::Ottla(process), client: None, last_request: "" }

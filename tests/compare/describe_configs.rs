@@ -73,7 +73,7 @@ pub(super) fn cases(pair: &mut Pair) {
     });
 }
 
-fn request(kind: i8, name: &str, keys: Option<&[&str]>) -> DescribeConfigsRequest {
+pub(super) fn request(kind: i8, name: &str, keys: Option<&[&str]>) -> DescribeConfigsRequest {
     let resource = DescribeConfigsResource {
         resource_type: kind,
         resource_name: name.into(),

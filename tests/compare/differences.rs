@@ -69,8 +69,15 @@ pub(super) const INTENTIONAL: &[(&str, &str, &str, &str)] = &[
         "ApiVersions",
         "",
         "api_keys",
-        "Ottla also advertises the client telemetry APIs, for which Kafka needs a plug-in",
+        "Ottla also advertises the client telemetry APIs, for which Kafka needs a plug-in, and request versions that Kafka 4 has removed",
     ),
+    (
+        "ListOffsets",
+        "the time of a record in version 0",
+        "",
+        "Ottla searches the records' timestamps, and Kafka 3.9 the modification times of its segments",
+    ),
+    ("DescribeConfigs", "is_default of a default", "", "Kafka 3.9 never sets this field of version 0"),
     ("Produce", "", "throttle_time_ms", "the throttle time depends on timing"),
     (
         "Produce",

@@ -69,7 +69,7 @@ pub(super) fn cases(pair: &mut Pair) {
     pair.ask_all("end of an epoch of a missing partition", |_, _| end_of(TOPIC, 7, 0, -1));
 }
 
-fn request(topic: &str, partitions: &[(i32, i64)]) -> ListOffsetsRequest {
+pub(super) fn request(topic: &str, partitions: &[(i32, i64)]) -> ListOffsetsRequest {
     let partition = |(partition_index, timestamp): &(i32, i64)| ListOffsetsPartition {
         partition_index: *partition_index,
         timestamp: *timestamp,
@@ -83,7 +83,7 @@ fn request(topic: &str, partitions: &[(i32, i64)]) -> ListOffsetsRequest {
     ListOffsetsRequest { replica_id: -1, topics: vec![topic], ..ListOffsetsRequest::default() }
 }
 
-fn end_of(
+pub(super) fn end_of(
     topic: &str,
     partition: i32,
     leader_epoch: i32,

@@ -8,7 +8,8 @@ const HEAD: &str = "\
 # Responses that differ from Apache Kafka 4.4.0
 
 These differences are intentional. `tests/compare` sends the same valid and invalid requests, in every version, to Apache Kafka
-and to Ottla, and fails on any other difference. To regenerate this page: `UPDATE=1 cargo test --test all differences_page`.
+and to Ottla, and fails on any other difference. The versions that Kafka 4 has removed are compared with Kafka 3.9.1.
+To regenerate this page: `UPDATE=1 cargo test --test all differences_page`.
 ";
 
 #[test]

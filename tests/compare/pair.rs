@@ -2,6 +2,7 @@
 //! responses or compares them.
 
 use std::collections::BTreeMap;
+use std::fmt::Debug;
 use std::thread::JoinHandle;
 use std::time::Duration;
 
@@ -47,6 +48,25 @@ impl Pair {
             responses.extend(fields(&outcome).map(|fields| (version, fields)));
         }
         self.ledger.enter(Step { request: title::<Q>(what, &identities), responses });
+    }
+
+    /// Sends the request in every version that Kafka 4 has removed.
+    pub(super) fn ask_legacy<Q: Request>(&mut self, what: &str, request: &Q) {
+        for version in Q::LEGACY_VERSION_MIN..Q::VERSION_MIN {
+            self.ask(what, version, |_| request.clone()).expect("a response");
+        }
+    }
+
+    /// Sends the request in one version, and compares what `view` makes of the response.
+    pub(super) fn ask_for<Q: Request, V: Debug>(
+        &mut self,
+        what: &str,
+        version: i16,
+        request: &Q,
+        view: impl Fn(Q::Response) -> V,
+    ) {
+        let viewed = Outcome::Answer(view(response(self.broker.ask(request, version)).expect("a response")));
+        self.ledger.enter(step::<Q>(what, version, &identity(request, version), &viewed));
     }
 
     /// Sends the request in one version. Returns the response, if there is one.
@@ -164,7 +184,7 @@ fn title<Q: Request>(what: &str, identity: &[u8]) -> String {
     format!("{}: {what} #{}", Q::NAME.trim_end_matches("Request"), digest(identity))
 }
 
-fn step<Q: Request>(what: &str, version: i16, identity: &[u8], outcome: &Outcome<Q::Response>) -> Step {
+fn step<Q: Request>(what: &str, version: i16, identity: &[u8], outcome: &Outcome<impl Debug>) -> Step {
     let responses = fields(outcome).map(|fields| (version, fields)).into_iter().collect();
     Step { request: title::<Q>(what, identity), responses }
 }

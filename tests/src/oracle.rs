@@ -16,6 +16,8 @@ pub struct Oracle {
     address: SocketAddr,
     count: usize,
     format_args: String,
+    /// `None` for the default of `broker.sh`.
+    release: Option<&'static str>,
 }
 
 impl Oracle {
@@ -43,11 +45,24 @@ impl Oracle {
     /// As [`Oracle::start`].
     #[must_use]
     pub fn start_cluster(count: usize, config: &[&str], format_args: &str) -> Self {
+        Self::start_nodes(count, config, format_args, None)
+    }
+
+    /// Starts one node of a release such as `3.9.1`.
+    ///
+    /// # Panics
+    /// As [`Oracle::start`].
+    #[must_use]
+    pub fn start_release(release: &'static str, config: &[&str]) -> Self {
+        Self::start_nodes(1, config, "", Some(release))
+    }
+
+    fn start_nodes(count: usize, config: &[&str], format_args: &str, release: Option<&'static str>) -> Self {
         let dir = tempfile::Builder::new().prefix("ottla-oracle-").tempdir().expect("a temporary directory");
         let extra = dir.path().join("extra.properties");
         std::fs::write(&extra, config.join("\n")).expect("extra configuration");
         let address = SocketAddr::from(([127, 0, 0, 1], 0));
-        let mut oracle = Self { dir, address, count, format_args: format_args.to_owned() };
+        let mut oracle = Self { dir, address, count, format_args: format_args.to_owned(), release };
         // Another process may take a port between the check and the start.
         for _ in 0..5 {
             let ports = PORTS_BETWEEN_NODES * u16::try_from(count).expect("a handful of nodes");
@@ -67,6 +82,7 @@ impl Oracle {
             .args(["start", &self.nodes().to_string_lossy(), &self.address.port().to_string()])
             .arg(self.count.to_string())
             .env("EXTRA_CONFIG", self.dir.path().join("extra.properties"))
+            .envs(self.release.map(|release| ("KAFKA_VERSION", release)))
             .env("FORMAT_ARGS", &self.format_args)
             .stdout(std::process::Stdio::null())
             .output()

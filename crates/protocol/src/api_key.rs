@@ -1,4 +1,4 @@
-//! Every API of Kafka 4.4: its key, the versions that the codec supports, and the listeners that serve it.
+//! Every API of Kafka 4.4: its key, its versions, and the listeners that serve it.
 
 use std::ops::RangeInclusive;
 
@@ -51,7 +51,7 @@ macro_rules! api_keys {
                 match self { $(Self::$name => stringify!($name)),* }
             }
 
-            /// Returns the versions that the codec supports, which are those of Apache Kafka 4.4.
+            /// Returns the versions of Apache Kafka 4.4. The codec also supports some [older ones](crate::legacy).
             pub fn versions(self) -> RangeInclusive<i16> {
                 match self { $(Self::$name => $versions),* }
             }

@@ -17,6 +17,7 @@ pub mod governance;
 mod handshake;
 pub mod header;
 mod json_api;
+pub mod legacy;
 pub mod messages;
 pub mod mirroring;
 pub mod quorum;

@@ -92,7 +92,10 @@ pub trait Message:
     const NAME: &'static str;
     /// -1 for schemas that have no API key.
     const API_KEY: i16;
+    /// The oldest version that Apache Kafka 4 has.
     const VERSION_MIN: i16;
+    /// The oldest version that the codec supports, including the legacy ones.
+    const LEGACY_VERSION_MIN: i16 = Self::VERSION_MIN;
     const VERSION_MAX: i16;
     const FLEXIBLE_FROM: i16;
 
@@ -135,7 +138,7 @@ pub trait Message:
 }
 
 fn context<M: Message>(version: i16) -> Result<Context> {
-    if (M::VERSION_MIN..=M::VERSION_MAX).contains(&version) {
+    if (M::LEGACY_VERSION_MIN..=M::VERSION_MAX).contains(&version) {
         Ok(Context { version, flexible: version >= M::FLEXIBLE_FROM })
     } else {
         Err(Error::Version { message: M::NAME, version })

@@ -69,7 +69,7 @@ pub(super) const ATTACKS: &[Attack] = &[
     }),
     ("unknown versions", |target| {
         for (key, version) in
-            [(3, 99), (3, -1), (3, i16::MAX), (3, i16::MIN), (0, 2), (0, 14), (1, 3), (1, 19), (19, 1)]
+            [(3, 99), (3, -1), (3, i16::MAX), (3, i16::MIN), (0, 2), (0, 14), (1, 3), (1, 19), (8, 0)]
         {
             target.is_closed_after(&frame(key, version, &[0; 20]));
         }

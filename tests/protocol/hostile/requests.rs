@@ -59,7 +59,7 @@ pub(super) const ATTACKS: &[Attack] = &[
 fn every_api(target: &Target, body: fn(ApiKey, i16, &mut Random) -> Vec<u8>) {
     let mut random = Random::new(7, "hostile");
     for key in ApiKey::ALL {
-        for version in key.versions() {
+        for version in 0..=*key.versions().end() {
             let mut bytes = Vec::new();
             if version >= key.flexible_from() {
                 bytes.push(0); // the header's tagged fields

@@ -79,7 +79,7 @@ pub(super) fn all(connections: &mut Connections) -> Vec<Case> {
         let served = connections.get(listener, User::Allowed).answer(&ApiVersionsRequest::default(), 2);
         for served in served.api_keys {
             let api = ApiKey::from_code(served.api_key).unwrap();
-            // Produce advertises versions that no longer exist.
+            // The schemas describe only the versions of Kafka 4.
             let versions = served.min_version.max(*api.versions().start())..=served.max_version;
             let fields = &request_schema(api).fields;
             for array in arrays(fields, &versions.collect::<Vec<_>>()) {

@@ -98,7 +98,9 @@ fn response(context: &RequestContext, answer: &Bytes) -> Option<Response> {
 /// have tagged fields.
 fn throttle_time_at(api_key: ApiKey, api_version: i16) -> Option<usize> {
     let header_len = if api_key.response_header_version(api_version) == 0 { 4 } else { 5 };
-    (!THROTTLE_TIME_NOT_FIRST.contains(&api_key)).then_some(4 + header_len)
+    let lacks_field =
+        matches!((api_key, api_version), (ApiKey::CreateTopics, 0 | 1) | (ApiKey::DeleteTopics, 0));
+    (!lacks_field && !THROTTLE_TIME_NOT_FIRST.contains(&api_key)).then_some(4 + header_len)
 }
 
 #[cfg(test)]
@@ -125,7 +127,7 @@ mod tests {
                 let frame = out.into_bytes();
                 let written = frame.windows(4).position(|bytes| bytes == [1, 2, 3, 4]);
                 match throttle_time_at(api_key, version) {
-                    None => assert!(THROTTLE_TIME_NOT_FIRST.contains(&api_key)),
+                    None => assert!(written.is_none() || THROTTLE_TIME_NOT_FIRST.contains(&api_key)),
                     at => assert_eq!(at, written, "{} {version}", M::NAME),
                 }
                 self.0 += 1;

@@ -55,6 +55,8 @@ impl Versions {
 #[derive(Default)]
 pub(crate) struct Attributes {
     pub(crate) versions: Option<Versions>,
+    pub(crate) legacy: Option<Versions>,
+    pub(crate) followed_by: Option<Expr>,
     pub(crate) nullable: Option<Versions>,
     pub(crate) tagged: Option<Versions>,
     pub(crate) flexible: Option<Versions>,
@@ -82,6 +84,8 @@ impl Attributes {
                 let name = meta.path.require_ident()?.to_string();
                 match name.as_str() {
                     "versions" => found.versions = Some(Versions::parse(&value.parse()?)?),
+                    "legacy" => found.legacy = Some(Versions::parse(&value.parse()?)?),
+                    "followed_by" => found.followed_by = Some(value.parse()?),
                     "nullable" => found.nullable = Some(Versions::parse(&value.parse()?)?),
                     "tagged" => found.tagged = Some(Versions::parse(&value.parse()?)?),
                     "flexible" => found.flexible = Some(Versions::parse(&value.parse()?)?),

@@ -21,13 +21,18 @@ pub(crate) fn expand(input: &DeriveInput) -> syn::Result<TokenStream> {
     let name = &input.ident;
     let attributes = Attributes::parse(&input.attrs)?;
     let all = attributes.versions.unwrap_or(Versions::ALL);
+    let all = Versions { first: attributes.legacy.unwrap_or(all).first, ..all };
     let fields = fields(input, all, attributes.inline)?;
     let defaults = fields.iter().map(|field| {
         let (name, default) = (field.name, field.default());
         quote!(#name: #default)
     });
-    let encode = fields.iter().map(Field::encode);
-    let decode = fields.iter().map(Field::decode);
+    let encode = fields.iter().flat_map(|field| [field.encode(), field.encode_removed()]);
+    let decode = fields.iter().flat_map(|field| [field.decode(), field.decode_removed()]);
+    let keep_removed = fields
+        .iter()
+        .any(|field| field.attributes.followed_by.is_some())
+        .then(|| quote!(let unknown_tags = removed.unwrap_or(unknown_tags);));
     let names = fields.iter().map(|field| field.name);
     let error_codes = fields.iter().map(Field::visit_error_codes);
     let Tags { encode: encode_tags, decode: decode_tags } = tags(&fields);
@@ -48,6 +53,7 @@ pub(crate) fn expand(input: &DeriveInput) -> syn::Result<TokenStream> {
             fn decode(input: &mut crate::wire::Decoder, context: crate::wire::Context) -> crate::wire::Result<Self> {
                 #(#decode)*
                 #decode_tags
+                #keep_removed
                 Ok(Self { #(#names,)* unknown_tags })
             }
             fn visit_error_codes(&self, seen: &mut impl FnMut(i16)) {
@@ -93,6 +99,7 @@ fn fields(input: &DeriveInput, all: Versions, inline: bool) -> syn::Result<Vec<F
 
 fn message(name: &Ident, attributes: &Attributes) -> TokenStream {
     let Some(Versions { first, last }) = attributes.versions else { return TokenStream::new() };
+    let legacy = attributes.legacy.map_or(first, |versions| versions.first);
     let api_key = attributes.api_key.unwrap_or(-1);
     let flexible = attributes.flexible.map_or(i16::MAX, |versions| versions.first);
     quote! {
@@ -100,6 +107,7 @@ fn message(name: &Ident, attributes: &Attributes) -> TokenStream {
             const NAME: &'static str = stringify!(#name);
             const API_KEY: i16 = #api_key;
             const VERSION_MIN: i16 = #first;
+            const LEGACY_VERSION_MIN: i16 = #legacy;
             const VERSION_MAX: i16 = #last;
             const FLEXIBLE_FROM: i16 = #flexible;
         }
@@ -256,6 +264,18 @@ impl Field<'_> {
             "false" => quote!(let #mutable #name = #default;),
             _ => quote!(let #mutable #name = if #here { #read } else { #default };),
         }
+    }
+
+    /// Encodes the removed field that follows this one, if any.
+    fn encode_removed(&self) -> TokenStream {
+        let Some(field) = &self.attributes.followed_by else { return TokenStream::new() };
+        quote!(#field.encode(&self.unknown_tags, out, context)?;)
+    }
+
+    /// Decodes the removed field that follows this one, if any, and binds `removed`.
+    fn decode_removed(&self) -> TokenStream {
+        let Some(field) = &self.attributes.followed_by else { return TokenStream::new() };
+        quote!(let removed = #field.decode(input, context)?;)
     }
 
     fn visit_error_codes(&self) -> TokenStream {

@@ -15,6 +15,9 @@
 //! Field attributes are those of Kafka's message definitions: `versions`, `nullable`, `tagged`, `tag`, `default`,
 //! `ignorable`, `flexible`. Version ranges are `"3"`, `"3-5"`, `"3+"` and `"none"`.
 //!
+//! Two attributes describe what Kafka 4 has removed. `legacy = "0-1"` on a message adds the versions before `versions`.
+//! `followed_by = legacy::NAME` on a field says that a removed field comes next; a struct can have one.
+//!
 //! By default each field is a call to a function that all messages share, which keeps the generated code small.
 //! `#[kafka(inline)]` on a struct lets the compiler inline these calls. It is for Produce, Fetch and Metadata.
 

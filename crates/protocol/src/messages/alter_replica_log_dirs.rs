@@ -1,11 +1,11 @@
-//! AlterReplicaLogDirs, API key 34: versions 1 to 2, flexible from 2.
+//! AlterReplicaLogDirs, API key 34: versions 0 to 2, flexible from 2.
 
 use protocol_derive::Wire;
 
 use crate::wire::{Str, UnknownTags};
 
 #[derive(Wire, Clone, Debug, PartialEq)]
-#[kafka(api_key = 34, versions = "1-2", flexible = "2+")]
+#[kafka(api_key = 34, versions = "1-2", legacy = "0", flexible = "2+")]
 pub struct AlterReplicaLogDirsRequest {
     #[kafka(versions = "0+")]
     pub dirs: Vec<AlterReplicaLogDir>,
@@ -31,7 +31,7 @@ pub struct AlterReplicaLogDirTopic {
 }
 
 #[derive(Wire, Clone, Debug, PartialEq)]
-#[kafka(api_key = 34, versions = "1-2", flexible = "2+")]
+#[kafka(api_key = 34, versions = "1-2", legacy = "0", flexible = "2+")]
 pub struct AlterReplicaLogDirsResponse {
     /// Quota back-off for the client (KIP-219); 0 if not throttled.
     #[kafka(versions = "0+")]

@@ -1,11 +1,11 @@
-//! CreateAcls, API key 30: versions 1 to 3, flexible from 2.
+//! CreateAcls, API key 30: versions 0 to 3, flexible from 2.
 
 use protocol_derive::Wire;
 
 use crate::wire::{Str, UnknownTags};
 
 #[derive(Wire, Clone, Debug, PartialEq)]
-#[kafka(api_key = 30, versions = "1-3", flexible = "2+")]
+#[kafka(api_key = 30, versions = "1-3", legacy = "0", flexible = "2+")]
 pub struct CreateAclsRequest {
     #[kafka(versions = "0+")]
     pub creations: Vec<AclCreation>,
@@ -36,7 +36,7 @@ pub struct AclCreation {
 }
 
 #[derive(Wire, Clone, Debug, PartialEq)]
-#[kafka(api_key = 30, versions = "1-3", flexible = "2+")]
+#[kafka(api_key = 30, versions = "1-3", legacy = "0", flexible = "2+")]
 pub struct CreateAclsResponse {
     /// Quota back-off for the client (KIP-219); 0 if not throttled.
     #[kafka(versions = "0+")]

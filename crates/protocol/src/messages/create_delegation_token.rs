@@ -1,4 +1,4 @@
-//! CreateDelegationToken, API key 38: versions 1 to 3, flexible from 2.
+//! CreateDelegationToken, API key 38: versions 0 to 3, flexible from 2.
 
 use bytes::Bytes;
 use protocol_derive::Wire;
@@ -6,7 +6,7 @@ use protocol_derive::Wire;
 use crate::wire::{Str, UnknownTags};
 
 #[derive(Wire, Clone, Debug, PartialEq)]
-#[kafka(api_key = 38, versions = "1-3", flexible = "2+")]
+#[kafka(api_key = 38, versions = "1-3", legacy = "0", flexible = "2+")]
 pub struct CreateDelegationTokenRequest {
     /// `None` makes the requester the owner.
     #[kafka(versions = "3+", nullable = "3+", default = Some(Default::default()))]
@@ -32,7 +32,7 @@ pub struct CreatableRenewers {
 }
 
 #[derive(Wire, Clone, Debug, PartialEq)]
-#[kafka(api_key = 38, versions = "1-3", flexible = "2+")]
+#[kafka(api_key = 38, versions = "1-3", legacy = "0", flexible = "2+")]
 pub struct CreateDelegationTokenResponse {
     #[kafka(versions = "0+")]
     pub error_code: i16,

@@ -1,4 +1,4 @@
-//! CreateTopics, API key 19: versions 2 to 7, flexible from 5.
+//! CreateTopics, API key 19: versions 0 to 7, flexible from 5.
 
 use model::Uuid;
 use protocol_derive::Wire;
@@ -6,7 +6,7 @@ use protocol_derive::Wire;
 use crate::wire::{Str, UnknownTags};
 
 #[derive(Wire, Clone, Debug, PartialEq)]
-#[kafka(api_key = 19, versions = "2-7", flexible = "5+")]
+#[kafka(api_key = 19, versions = "2-7", legacy = "0-1", flexible = "5+")]
 pub struct CreateTopicsRequest {
     #[kafka(versions = "0+")]
     pub topics: Vec<CreatableTopic>,
@@ -55,7 +55,7 @@ pub struct CreatableTopicConfig {
 }
 
 #[derive(Wire, Clone, Debug, PartialEq)]
-#[kafka(api_key = 19, versions = "2-7", flexible = "5+")]
+#[kafka(api_key = 19, versions = "2-7", legacy = "0-1", flexible = "5+")]
 pub struct CreateTopicsResponse {
     /// Quota back-off for the client (KIP-219); 0 if not throttled.
     #[kafka(versions = "2+", ignorable)]

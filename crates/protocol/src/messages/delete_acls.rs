@@ -1,4 +1,4 @@
-//! DeleteAcls, API key 31: versions 1 to 3, flexible from 2.
+//! DeleteAcls, API key 31: versions 0 to 3, flexible from 2.
 
 use protocol_derive::Wire;
 
@@ -6,7 +6,7 @@ use super::describe_acls::DescribeAclsRequest;
 use crate::wire::{Str, UnknownTags};
 
 #[derive(Wire, Clone, Debug, PartialEq)]
-#[kafka(api_key = 31, versions = "1-3", flexible = "2+")]
+#[kafka(api_key = 31, versions = "1-3", legacy = "0", flexible = "2+")]
 pub struct DeleteAclsRequest {
     #[kafka(versions = "0+")]
     pub filters: Vec<DeleteAclsFilter>,
@@ -57,7 +57,7 @@ impl From<DescribeAclsRequest> for DeleteAclsFilter {
 }
 
 #[derive(Wire, Clone, Debug, PartialEq)]
-#[kafka(api_key = 31, versions = "1-3", flexible = "2+")]
+#[kafka(api_key = 31, versions = "1-3", legacy = "0", flexible = "2+")]
 pub struct DeleteAclsResponse {
     /// Quota back-off for the client (KIP-219); 0 if not throttled.
     #[kafka(versions = "0+")]

@@ -1,4 +1,4 @@
-//! DeleteTopics, API key 20: versions 1 to 6, flexible from 4.
+//! DeleteTopics, API key 20: versions 0 to 6, flexible from 4.
 
 use model::Uuid;
 use protocol_derive::Wire;
@@ -6,7 +6,7 @@ use protocol_derive::Wire;
 use crate::wire::{Str, UnknownTags};
 
 #[derive(Wire, Clone, Debug, PartialEq)]
-#[kafka(api_key = 20, versions = "1-6", flexible = "4+")]
+#[kafka(api_key = 20, versions = "1-6", legacy = "0", flexible = "4+")]
 pub struct DeleteTopicsRequest {
     #[kafka(versions = "6+")]
     pub topics: Vec<DeleteTopicState>,
@@ -27,7 +27,7 @@ pub struct DeleteTopicState {
 }
 
 #[derive(Wire, Clone, Debug, PartialEq)]
-#[kafka(api_key = 20, versions = "1-6", flexible = "4+")]
+#[kafka(api_key = 20, versions = "1-6", legacy = "0", flexible = "4+")]
 pub struct DeleteTopicsResponse {
     /// Quota back-off for the client (KIP-219); 0 if not throttled.
     #[kafka(versions = "1+", ignorable)]

@@ -1,11 +1,11 @@
-//! DescribeAcls, API key 29: versions 1 to 3, flexible from 2.
+//! DescribeAcls, API key 29: versions 0 to 3, flexible from 2.
 
 use protocol_derive::Wire;
 
 use crate::wire::{Str, UnknownTags};
 
 #[derive(Wire, Clone, Debug, PartialEq)]
-#[kafka(api_key = 29, versions = "1-3", flexible = "2+")]
+#[kafka(api_key = 29, versions = "1-3", legacy = "0", flexible = "2+")]
 pub struct DescribeAclsRequest {
     /// ACL resource type code: 2 = topic, 3 = group, 4 = cluster, 5 = transactional ID, 6 = delegation token,
     /// 7 = user.
@@ -53,7 +53,7 @@ impl DescribeAclsRequest {
 }
 
 #[derive(Wire, Clone, Debug, PartialEq)]
-#[kafka(api_key = 29, versions = "1-3", flexible = "2+")]
+#[kafka(api_key = 29, versions = "1-3", legacy = "0", flexible = "2+")]
 pub struct DescribeAclsResponse {
     /// Quota back-off for the client (KIP-219); 0 if not throttled.
     #[kafka(versions = "0+")]

@@ -1,11 +1,12 @@
-//! DescribeConfigs, API key 32: versions 1 to 4, flexible from 4.
+//! DescribeConfigs, API key 32: versions 0 to 4, flexible from 4.
 
 use protocol_derive::Wire;
 
+use crate::legacy;
 use crate::wire::{Str, UnknownTags};
 
 #[derive(Wire, Clone, Debug, PartialEq)]
-#[kafka(api_key = 32, versions = "1-4", flexible = "4+")]
+#[kafka(api_key = 32, versions = "1-4", legacy = "0", flexible = "4+")]
 pub struct DescribeConfigsRequest {
     #[kafka(versions = "0+")]
     pub resources: Vec<DescribeConfigsResource>,
@@ -30,7 +31,7 @@ pub struct DescribeConfigsResource {
 }
 
 #[derive(Wire, Clone, Debug, PartialEq)]
-#[kafka(api_key = 32, versions = "1-4", flexible = "4+")]
+#[kafka(api_key = 32, versions = "1-4", legacy = "0", flexible = "4+")]
 pub struct DescribeConfigsResponse {
     /// Quota back-off for the client (KIP-219); 0 if not throttled.
     #[kafka(versions = "0+")]
@@ -62,7 +63,7 @@ pub struct DescribeConfigsResourceResult {
     pub name: Str,
     #[kafka(versions = "0+", nullable = "0+", default = Some(Default::default()))]
     pub value: Option<Str>,
-    #[kafka(versions = "0+")]
+    #[kafka(versions = "0+", followed_by = legacy::IS_DEFAULT)]
     pub read_only: bool,
     /// 1 = topic, 2 = dynamic broker, 3 = dynamic broker default, 4 = static broker, 5 = built-in default, 6
     /// = broker logger, 7 = client metrics, 8 = group.

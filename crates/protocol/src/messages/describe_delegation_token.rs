@@ -1,4 +1,4 @@
-//! DescribeDelegationToken, API key 41: versions 1 to 3, flexible from 2.
+//! DescribeDelegationToken, API key 41: versions 0 to 3, flexible from 2.
 
 use bytes::Bytes;
 use protocol_derive::Wire;
@@ -6,7 +6,7 @@ use protocol_derive::Wire;
 use crate::wire::{Str, UnknownTags};
 
 #[derive(Wire, Clone, Debug, PartialEq)]
-#[kafka(api_key = 41, versions = "1-3", flexible = "2+")]
+#[kafka(api_key = 41, versions = "1-3", legacy = "0", flexible = "2+")]
 pub struct DescribeDelegationTokenRequest {
     /// `None` selects all owners.
     #[kafka(versions = "0+", nullable = "0+", default = Some(Default::default()))]
@@ -24,7 +24,7 @@ pub struct DescribeDelegationTokenOwner {
 }
 
 #[derive(Wire, Clone, Debug, PartialEq)]
-#[kafka(api_key = 41, versions = "1-3", flexible = "2+")]
+#[kafka(api_key = 41, versions = "1-3", legacy = "0", flexible = "2+")]
 pub struct DescribeDelegationTokenResponse {
     #[kafka(versions = "0+")]
     pub error_code: i16,

@@ -1,11 +1,11 @@
-//! DescribeLogDirs, API key 35: versions 1 to 5, flexible from 2.
+//! DescribeLogDirs, API key 35: versions 0 to 5, flexible from 2.
 
 use protocol_derive::Wire;
 
 use crate::wire::{Str, UnknownTags};
 
 #[derive(Wire, Clone, Debug, PartialEq)]
-#[kafka(api_key = 35, versions = "1-5", flexible = "2+")]
+#[kafka(api_key = 35, versions = "1-5", legacy = "0", flexible = "2+")]
 pub struct DescribeLogDirsRequest {
     /// `None` selects all topics.
     #[kafka(versions = "0+", nullable = "0+", default = Some(Default::default()))]
@@ -23,7 +23,7 @@ pub struct DescribableLogDirTopic {
 }
 
 #[derive(Wire, Clone, Debug, PartialEq)]
-#[kafka(api_key = 35, versions = "1-5", flexible = "2+")]
+#[kafka(api_key = 35, versions = "1-5", legacy = "0", flexible = "2+")]
 pub struct DescribeLogDirsResponse {
     /// Quota back-off for the client (KIP-219); 0 if not throttled.
     #[kafka(versions = "0+")]

@@ -1,4 +1,4 @@
-//! ExpireDelegationToken, API key 40: versions 1 to 2, flexible from 2.
+//! ExpireDelegationToken, API key 40: versions 0 to 2, flexible from 2.
 
 use bytes::Bytes;
 use protocol_derive::Wire;
@@ -6,7 +6,7 @@ use protocol_derive::Wire;
 use crate::wire::UnknownTags;
 
 #[derive(Wire, Clone, Debug, PartialEq)]
-#[kafka(api_key = 40, versions = "1-2", flexible = "2+")]
+#[kafka(api_key = 40, versions = "1-2", legacy = "0", flexible = "2+")]
 pub struct ExpireDelegationTokenRequest {
     #[kafka(versions = "0+")]
     pub hmac: Bytes,
@@ -17,7 +17,7 @@ pub struct ExpireDelegationTokenRequest {
 }
 
 #[derive(Wire, Clone, Debug, PartialEq)]
-#[kafka(api_key = 40, versions = "1-2", flexible = "2+")]
+#[kafka(api_key = 40, versions = "1-2", legacy = "0", flexible = "2+")]
 pub struct ExpireDelegationTokenResponse {
     #[kafka(versions = "0+")]
     pub error_code: i16,

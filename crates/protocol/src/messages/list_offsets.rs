@@ -1,11 +1,12 @@
-//! ListOffsets, API key 2: versions 1 to 11, flexible from 6.
+//! ListOffsets, API key 2: versions 0 to 11, flexible from 6.
 
 use protocol_derive::Wire;
 
+use crate::legacy;
 use crate::wire::{Str, UnknownTags};
 
 #[derive(Wire, Clone, Debug, PartialEq)]
-#[kafka(api_key = 2, versions = "1-11", flexible = "6+")]
+#[kafka(api_key = 2, versions = "1-11", legacy = "0", flexible = "6+")]
 pub struct ListOffsetsRequest {
     /// Broker ID of a follower; consumers send -1.
     #[kafka(versions = "0+")]
@@ -40,13 +41,13 @@ pub struct ListOffsetsPartition {
     pub current_leader_epoch: i32,
     /// Unix milliseconds to search for, or a negative selector such as -1 (latest), -2 (earliest) or -3
     /// (largest timestamp).
-    #[kafka(versions = "0+")]
+    #[kafka(versions = "0+", followed_by = legacy::MAX_NUM_OFFSETS)]
     pub timestamp: i64,
     pub unknown_tags: UnknownTags,
 }
 
 #[derive(Wire, Clone, Debug, PartialEq)]
-#[kafka(api_key = 2, versions = "1-11", flexible = "6+")]
+#[kafka(api_key = 2, versions = "1-11", legacy = "0", flexible = "6+")]
 pub struct ListOffsetsResponse {
     /// Quota back-off for the client (KIP-219); 0 if not throttled.
     #[kafka(versions = "2+", ignorable)]
@@ -69,7 +70,7 @@ pub struct ListOffsetsTopicResponse {
 pub struct ListOffsetsPartitionResponse {
     #[kafka(versions = "0+")]
     pub partition_index: i32,
-    #[kafka(versions = "0+")]
+    #[kafka(versions = "0+", followed_by = legacy::OLD_STYLE_OFFSETS)]
     pub error_code: i16,
     #[kafka(versions = "1+", default = -1)]
     pub timestamp: i64,

@@ -1,12 +1,13 @@
-//! OffsetCommit, API key 8: versions 2 to 10, flexible from 8.
+//! OffsetCommit, API key 8: versions 1 to 10, flexible from 8.
 
 use model::Uuid;
 use protocol_derive::Wire;
 
+use crate::legacy;
 use crate::wire::{Str, UnknownTags};
 
 #[derive(Wire, Clone, Debug, PartialEq)]
-#[kafka(api_key = 8, versions = "2-10", flexible = "8+")]
+#[kafka(api_key = 8, versions = "2-10", legacy = "1", flexible = "8+")]
 pub struct OffsetCommitRequest {
     #[kafka(versions = "0+")]
     pub group_id: Str,
@@ -42,7 +43,7 @@ pub struct OffsetCommitRequestPartition {
     #[kafka(versions = "0+")]
     pub partition_index: i32,
     /// Next offset to consume.
-    #[kafka(versions = "0+")]
+    #[kafka(versions = "0+", followed_by = legacy::COMMIT_TIMESTAMP)]
     pub committed_offset: i64,
     /// Used to detect log truncation (KIP-320); -1 if unknown.
     #[kafka(versions = "6+", default = -1, ignorable)]
@@ -54,7 +55,7 @@ pub struct OffsetCommitRequestPartition {
 }
 
 #[derive(Wire, Clone, Debug, PartialEq)]
-#[kafka(api_key = 8, versions = "2-10", flexible = "8+")]
+#[kafka(api_key = 8, versions = "2-10", legacy = "1", flexible = "8+")]
 pub struct OffsetCommitResponse {
     /// Quota back-off for the client (KIP-219); 0 if not throttled.
     #[kafka(versions = "3+", ignorable)]

@@ -1,11 +1,11 @@
-//! OffsetForLeaderEpoch, API key 23: versions 2 to 4, flexible from 4.
+//! OffsetForLeaderEpoch, API key 23: versions 0 to 4, flexible from 4.
 
 use protocol_derive::Wire;
 
 use crate::wire::{Str, UnknownTags};
 
 #[derive(Wire, Clone, Debug, PartialEq)]
-#[kafka(api_key = 23, versions = "2-4", flexible = "4+")]
+#[kafka(api_key = 23, versions = "2-4", legacy = "0-1", flexible = "4+")]
 pub struct OffsetForLeaderEpochRequest {
     /// Broker ID of a follower; consumers send -1.
     #[kafka(versions = "3+", default = -2, ignorable)]
@@ -39,7 +39,7 @@ pub struct OffsetForLeaderPartition {
 }
 
 #[derive(Wire, Clone, Debug, PartialEq)]
-#[kafka(api_key = 23, versions = "2-4", flexible = "4+")]
+#[kafka(api_key = 23, versions = "2-4", legacy = "0-1", flexible = "4+")]
 pub struct OffsetForLeaderEpochResponse {
     /// Quota back-off for the client (KIP-219); 0 if not throttled.
     #[kafka(versions = "2+", ignorable)]

@@ -1,4 +1,4 @@
-//! RenewDelegationToken, API key 39: versions 1 to 2, flexible from 2.
+//! RenewDelegationToken, API key 39: versions 0 to 2, flexible from 2.
 
 use bytes::Bytes;
 use protocol_derive::Wire;
@@ -6,7 +6,7 @@ use protocol_derive::Wire;
 use crate::wire::UnknownTags;
 
 #[derive(Wire, Clone, Debug, PartialEq)]
-#[kafka(api_key = 39, versions = "1-2", flexible = "2+")]
+#[kafka(api_key = 39, versions = "1-2", legacy = "0", flexible = "2+")]
 pub struct RenewDelegationTokenRequest {
     #[kafka(versions = "0+")]
     pub hmac: Bytes,
@@ -16,7 +16,7 @@ pub struct RenewDelegationTokenRequest {
 }
 
 #[derive(Wire, Clone, Debug, PartialEq)]
-#[kafka(api_key = 39, versions = "1-2", flexible = "2+")]
+#[kafka(api_key = 39, versions = "1-2", legacy = "0", flexible = "2+")]
 pub struct RenewDelegationTokenResponse {
     #[kafka(versions = "0+")]
     pub error_code: i16,

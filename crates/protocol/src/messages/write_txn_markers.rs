@@ -1,11 +1,11 @@
-//! WriteTxnMarkers, API key 27: versions 1 to 2, flexible from 1.
+//! WriteTxnMarkers, API key 27: versions 0 to 2, flexible from 1.
 
 use protocol_derive::Wire;
 
 use crate::wire::{Str, UnknownTags};
 
 #[derive(Wire, Clone, Debug, PartialEq)]
-#[kafka(api_key = 27, versions = "1-2", flexible = "1+")]
+#[kafka(api_key = 27, versions = "1-2", legacy = "0", flexible = "1+")]
 pub struct WriteTxnMarkersRequest {
     #[kafka(versions = "0+")]
     pub markers: Vec<WritableTxnMarker>,
@@ -42,7 +42,7 @@ pub struct WritableTxnMarkerTopic {
 }
 
 #[derive(Wire, Clone, Debug, PartialEq)]
-#[kafka(api_key = 27, versions = "1-2", flexible = "1+")]
+#[kafka(api_key = 27, versions = "1-2", legacy = "0", flexible = "1+")]
 pub struct WriteTxnMarkersResponse {
     #[kafka(versions = "0+")]
     pub markers: Vec<WritableTxnMarkerResult>,

@@ -75,7 +75,7 @@ impl Decoder {
     }
 
     /// Charges a heap allocation to the budget.
-    pub(super) fn charge(&mut self, bytes: usize) -> Result<()> {
+    pub(crate) fn charge(&mut self, bytes: usize) -> Result<()> {
         self.budget = self.budget.checked_sub(bytes).ok_or(Error::Budget)?;
         Ok(())
     }

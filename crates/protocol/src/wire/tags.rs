@@ -17,7 +17,7 @@ struct Tags {
 
 impl UnknownTags {
     /// Returns the heap bytes needed to store one more tag.
-    pub(super) fn cost_of_next(&self) -> usize {
+    pub(crate) fn cost_of_next(&self) -> usize {
         if self.is_empty() { size_of::<Tags>() } else { size_of::<(u32, Bytes)>() }
     }
 

@@ -1,4 +1,4 @@
-//! CreateAcls, versions 1 to 3. Without an authorizer, the response says that ACLs are disabled.
+//! CreateAcls, versions 0 to 3. Without an authorizer, the response says that ACLs are disabled.
 //!
 //! Version 1 added prefixed patterns (KIP-290), and version 3 user resources (KIP-373).
 
@@ -14,7 +14,7 @@ use protocol::messages::create_acls::{
 use protocol::records::metadata::access_control_entry_record::AccessControlEntryRecord;
 use security::acl::{CLUSTER_NAME, Operation, ResourceType};
 
-pub(super) const VERSIONS: RangeInclusive<i16> = 1..=3;
+pub(super) const VERSIONS: RangeInclusive<i16> = 0..=3;
 
 pub(super) fn handle(context: RequestContext, input: Decoder) -> protocol::wire::Result<Reply> {
     let request: CreateAclsRequest = context.decode(input)?;

@@ -1,4 +1,4 @@
-//! CreateDelegationToken, versions 1 to 3 (KIP-48). Version 3 (KIP-373) adds tokens for other owners.
+//! CreateDelegationToken, versions 0 to 3 (KIP-48). Version 3 (KIP-373) adds tokens for other owners.
 //!
 //! A client that is unauthenticated, authenticated with a token, or subject to a deny through a group, gets
 //! DELEGATION_TOKEN_REQUEST_NOT_ALLOWED.
@@ -17,7 +17,7 @@ use security::acl::ResourceType;
 
 use super::delegation_tokens::{REQUESTER_SINCE, may_use_tokens, parts, tokens};
 
-pub(super) const VERSIONS: RangeInclusive<i16> = 1..=3;
+pub(super) const VERSIONS: RangeInclusive<i16> = 0..=3;
 
 pub(super) async fn handle(
     context: RequestContext,

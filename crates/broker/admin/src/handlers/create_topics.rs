@@ -1,4 +1,4 @@
-//! CreateTopics, versions 2 to 7.
+//! CreateTopics, versions 0 to 7.
 //!
 //! - Version 4 (KIP-464): −1 partitions or replicas selects the broker's default.
 //! - Version 5 (KIP-525): the response describes the new topic, including its configuration.
@@ -33,7 +33,7 @@ use super::config_permissions::check_export;
 use super::mutation_quota::MutationQuota;
 use crate::config_rules::KeyRules;
 
-pub(super) const VERSIONS: RangeInclusive<i16> = 2..=7;
+pub(super) const VERSIONS: RangeInclusive<i16> = 0..=7;
 const STRICT_QUOTA_SINCE: i16 = 6;
 
 pub(super) fn handle(context: RequestContext, input: Decoder) -> protocol::wire::Result<Reply> {

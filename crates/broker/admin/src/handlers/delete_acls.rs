@@ -1,4 +1,4 @@
-//! DeleteAcls, versions 1 to 3. Without an authorizer, the response says that ACLs are disabled.
+//! DeleteAcls, versions 0 to 3. Without an authorizer, the response says that ACLs are disabled.
 //!
 //! Version 1 added prefixed patterns (KIP-290), and version 3 user resources (KIP-373).
 
@@ -16,7 +16,7 @@ use protocol::messages::delete_acls::{
 };
 use security::acl::{Acl, AclFilter, Operation, UnknownFilter};
 
-pub(super) const VERSIONS: RangeInclusive<i16> = 1..=3;
+pub(super) const VERSIONS: RangeInclusive<i16> = 0..=3;
 
 pub(super) fn handle(context: RequestContext, input: Decoder) -> protocol::wire::Result<Reply> {
     let request: DeleteAclsRequest = context.decode(input)?;

@@ -1,4 +1,4 @@
-//! DeleteTopics, versions 1 to 6.
+//! DeleteTopics, versions 0 to 6.
 //!
 //! Version 5 added messages, and refuses beyond the client's quota (KIP-599); 6 (KIP-516) deletion by topic id. Returns when
 //! the deletion is committed; the files go after `log.segment.delete.delay.ms`.
@@ -20,7 +20,7 @@ use security::acl::{Operation, ResourceType};
 
 use super::mutation_quota::MutationQuota;
 
-pub(super) const VERSIONS: RangeInclusive<i16> = 1..=6;
+pub(super) const VERSIONS: RangeInclusive<i16> = 0..=6;
 /// First version with topic ids.
 const TOPIC_IDS_SINCE: i16 = 6;
 const STRICT_QUOTA_SINCE: i16 = 5;

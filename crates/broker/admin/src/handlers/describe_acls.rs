@@ -1,4 +1,4 @@
-//! DescribeAcls, versions 1 to 3. Without an authorizer, the response says that ACLs are disabled.
+//! DescribeAcls, versions 0 to 3. Without an authorizer, the response says that ACLs are disabled.
 //!
 //! Version 1 added prefixed patterns (KIP-290), and version 3 user resources (KIP-373). With an Ottla tagged
 //! field, the response also has the authorizer's other settings; `ottla acl check` uses this.
@@ -16,7 +16,7 @@ use protocol::messages::describe_acls::{
 use protocol::tags;
 use security::acl::{Acl, AclFilter, Operation};
 
-pub(super) const VERSIONS: RangeInclusive<i16> = 1..=3;
+pub(super) const VERSIONS: RangeInclusive<i16> = 0..=3;
 
 pub(super) fn handle(context: &RequestContext, input: Decoder) -> protocol::wire::Result<Reply> {
     let request: DescribeAclsRequest = context.decode(input)?;

@@ -1,4 +1,4 @@
-//! DescribeConfigs, versions 1 to 4, for topics, brokers, groups and client-metrics subscriptions.
+//! DescribeConfigs, versions 0 to 4, for topics, brokers, groups and client-metrics subscriptions.
 //!
 //! Version 1 (KIP-226) adds sources and synonyms, and version 3 (KIP-569) types and documentation. The broker
 //! loggers are `root` and one per crate.
@@ -20,6 +20,7 @@ use node::responses::entries::Repeats;
 use node::responses::response_budget::ResponseBudget;
 use node::topics::validate_topic_name;
 use protocol::Str;
+use protocol::legacy::IS_DEFAULT;
 use protocol::messages::describe_configs::{
     DescribeConfigsRequest, DescribeConfigsResource, DescribeConfigsResourceResult, DescribeConfigsResponse,
     DescribeConfigsResult, DescribeConfigsSynonym,
@@ -27,7 +28,7 @@ use protocol::messages::describe_configs::{
 
 use super::config_permissions;
 
-pub(super) const VERSIONS: RangeInclusive<i16> = 1..=4;
+pub(super) const VERSIONS: RangeInclusive<i16> = 0..=4;
 
 pub(super) fn handle(context: &RequestContext, request: DescribeConfigsRequest) -> DescribeConfigsResponse {
     // Each resource is described once, however many entries name it.
@@ -42,10 +43,9 @@ pub(super) fn handle(context: &RequestContext, request: DescribeConfigsRequest) 
         let mut all_keys = Repeats::default();
         entries.retain(|(_, entry)| requested_keys(entry).is_some() || all_keys.admit(()));
         let Some((_, resource)) = entries.first() else { continue };
-        let rows = budget
-            .check()
-            .and_then(|()| describe(context, resource))
-            .map(|configs| configs.into_iter().map(|config| row(&request, config)).collect::<Vec<_>>());
+        let rows = budget.check().and_then(|()| describe(context, resource)).map(|configs| {
+            configs.into_iter().map(|config| row(&request, context.api_version, config)).collect::<Vec<_>>()
+        });
         for (index, entry) in entries {
             let rows = rows.as_deref().map_err(ApiError::clone);
             results.push((index, result(entry, rows.and_then(|rows| select(rows, entry, &mut budget)))));
@@ -185,7 +185,11 @@ fn logger_row(logger: String, level: &'static str) -> DescribedConfig {
     }
 }
 
-fn row(request: &DescribeConfigsRequest, config: DescribedConfig) -> DescribeConfigsResourceResult {
+fn row(
+    request: &DescribeConfigsRequest,
+    version: i16,
+    config: DescribedConfig,
+) -> DescribeConfigsResourceResult {
     let synonyms = config.synonyms.into_iter().filter(|_| request.include_synonyms);
     // Loggers always have empty documentation, whether or not it was requested.
     let documentation =
@@ -206,6 +210,7 @@ fn row(request: &DescribeConfigsRequest, config: DescribedConfig) -> DescribeCon
             .collect(),
         config_type: config.kind,
         documentation,
-        ..DescribeConfigsResourceResult::default()
+        unknown_tags: IS_DEFAULT
+            .to_tags(&(version == IS_DEFAULT.version && config.source == ConfigSource::Default)),
     }
 }

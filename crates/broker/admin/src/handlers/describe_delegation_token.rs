@@ -1,4 +1,4 @@
-//! DescribeDelegationToken, versions 1 to 3 (KIP-48). Version 3 (KIP-373) adds a token's requester.
+//! DescribeDelegationToken, versions 0 to 3 (KIP-48). Version 3 (KIP-373) adds a token's requester.
 //!
 //! A principal sees the tokens that it owns, requested or may renew. Other tokens require Describe on the
 //! token, or DescribeTokens on its owner.
@@ -19,7 +19,7 @@ use security::acl::{Operation, ResourceType};
 
 use super::delegation_tokens::{REQUESTER_SINCE, parts, tokens};
 
-pub(super) const VERSIONS: RangeInclusive<i16> = 1..=3;
+pub(super) const VERSIONS: RangeInclusive<i16> = 0..=3;
 
 pub(super) fn handle(
     context: &RequestContext,

@@ -1,4 +1,4 @@
-//! ExpireDelegationToken, versions 1 and 2 (KIP-48): allowed for the token's owner and renewers. A negative
+//! ExpireDelegationToken, versions 0 to 2 (KIP-48): allowed for the token's owner and renewers. A negative
 //! period removes the token at once.
 
 use std::ops::RangeInclusive;
@@ -11,7 +11,7 @@ use protocol::messages::expire_delegation_token::{
 
 use super::delegation_tokens::change;
 
-pub(super) const VERSIONS: RangeInclusive<i16> = 1..=2;
+pub(super) const VERSIONS: RangeInclusive<i16> = 0..=2;
 
 pub(super) async fn handle(
     context: RequestContext,

@@ -1,4 +1,4 @@
-//! RenewDelegationToken, versions 1 and 2 (KIP-48): allowed for the token's owner and renewers.
+//! RenewDelegationToken, versions 0 to 2 (KIP-48): allowed for the token's owner and renewers.
 
 use std::ops::RangeInclusive;
 
@@ -8,7 +8,7 @@ use protocol::messages::renew_delegation_token::{RenewDelegationTokenRequest, Re
 
 use super::delegation_tokens::change;
 
-pub(super) const VERSIONS: RangeInclusive<i16> = 1..=2;
+pub(super) const VERSIONS: RangeInclusive<i16> = 0..=2;
 
 pub(super) async fn handle(
     context: RequestContext,

@@ -1,10 +1,13 @@
-//! ListOffsets, versions 1 to 11.
+//! ListOffsets, versions 0 to 11.
 //!
 //! Looks up an offset by timestamp, or by one of the special values: −1 latest, −2 earliest, −3 maximum
 //! timestamp (since version 7), −4 earliest local (8), −5 latest tiered (9), −6 earliest pending upload (11).
 //!
 //! Version 2 added the isolation level, version 4 the leader epoch, version 5 a distinct error for a new
 //! leader that does not know its end offset yet, and version 10 a timeout for lookups in remote storage.
+//!
+//! Version 0 returns a list of offsets. Kafka 3 lists the starts of segments, and compares a timestamp with the files' modification
+//! times. Here the list has the exact offset, and then the log start offset.
 //!
 //! The maximum timestamp covers only the records on the broker's disk, as in Apache Kafka.
 
@@ -22,6 +25,7 @@ use node::context::RequestContext;
 use node::reader::LookupError;
 use node::responses::entries::retain_first;
 use protocol::Str;
+use protocol::legacy::{MAX_NUM_OFFSETS, OLD_STYLE_OFFSETS};
 use protocol::messages::list_offsets::{
     ListOffsetsPartition, ListOffsetsPartitionResponse, ListOffsetsRequest, ListOffsetsResponse,
     ListOffsetsTopic, ListOffsetsTopicResponse,
@@ -33,7 +37,7 @@ use tokio::time::{Instant, timeout_at};
 
 use super::fetch::is_isolation_level;
 
-pub(super) const VERSIONS: RangeInclusive<i16> = 1..=11;
+pub(super) const VERSIONS: RangeInclusive<i16> = 0..=11;
 
 const LEADER_EPOCH_SINCE: i16 = 4;
 const OFFSET_NOT_AVAILABLE_SINCE: i16 = 5;
@@ -175,6 +179,8 @@ fn answer(
             match local.as_ref().and_then(|local| local.partition(requested.partition_index)) {
                 Some(partition) => {
                     let remote = remote.get(&(topic.name.clone(), requested.partition_index));
+                    let look_up =
+                        if context.api_version == OLD_STYLE_OFFSETS.version { look_up_list } else { look_up };
                     look_up(context, &partition, requested, isolation, remote)
                 }
                 None => refused(requested, ErrorCode::UnknownTopicOrPartition),
@@ -253,6 +259,33 @@ fn look_up(
             refused(requested, ErrorCode::LeaderNotAvailable)
         }
         Err(error) => refused(requested, error.error_code()),
+    }
+}
+
+/// Like [`look_up`], for version 0.
+fn look_up_list(
+    context: &RequestContext,
+    partition: &Partition,
+    requested: &ListOffsetsPartition,
+    isolation: FetchIsolation,
+    by_time: Option<&Result<Option<TimestampOffset>, ErrorCode>>,
+) -> ListOffsetsPartitionResponse {
+    // Read before the search, so that a record which is appended meanwhile lies after this end.
+    let bounds = partition.offsets(LeaderEpoch::NONE, clock::now());
+    let found = look_up(context, partition, requested, isolation, by_time);
+    let bounds = match bounds {
+        _ if found.error_code != 0 => return found,
+        Ok(bounds) => bounds,
+        Err(error) => return refused(requested, error.error_code()),
+    };
+    let offset = if found.offset < 0 { bounds.upper_bound(isolation).0 } else { found.offset };
+    let mut offsets = vec![offset, bounds.log_start_offset.0];
+    offsets.dedup();
+    offsets.truncate(clamp::limit(MAX_NUM_OFFSETS.get(&requested.unknown_tags)));
+    ListOffsetsPartitionResponse {
+        partition_index: requested.partition_index,
+        unknown_tags: OLD_STYLE_OFFSETS.to_tags(&offsets),
+        ..Default::default()
     }
 }
 

@@ -1,4 +1,4 @@
-//! OffsetForLeaderEpoch, versions 2 to 4 (KIP-320): returns the end offset of an epoch in the leader's log.
+//! OffsetForLeaderEpoch, versions 0 to 4 (KIP-320): returns the end offset of an epoch in the leader's log.
 //!
 //! An unknown or future epoch gets (−1, −1). An epoch older than all known ones is returned with the start
 //! offset of the first known epoch.
@@ -15,7 +15,7 @@ use protocol::messages::offset_for_leader_epoch::{
 use replication::Topic;
 use security::acl::{Operation, ResourceType};
 
-pub(super) const VERSIONS: RangeInclusive<i16> = 2..=4;
+pub(super) const VERSIONS: RangeInclusive<i16> = 0..=4;
 
 pub(super) fn handle(
     context: &RequestContext,

@@ -1,5 +1,7 @@
-//! OffsetCommit, versions 2 to 10. Responds once the offsets are committed.
+//! OffsetCommit, versions 1 to 10. Responds once the offsets are committed.
 //!
+//! - Version 0 stores offsets in ZooKeeper, and is not served.
+//! - Version 1: the client's time of the commit. It is ignored, so that a wrong clock cannot make an offset expire.
 //! - Versions 2 to 4: a retention time for the offsets.
 //! - Version 6 (KIP-320): the leader epoch.
 //! - Version 7 (KIP-345): static members.
@@ -27,7 +29,7 @@ use protocol::{Decoder, Str};
 use crate::Context;
 use crate::replies::{self, Outcome};
 
-pub(super) const VERSIONS: RangeInclusive<i16> = 2..=10;
+pub(super) const VERSIONS: RangeInclusive<i16> = 1..=10;
 const RETENTION_UNTIL: i16 = 4;
 const UNKNOWN_GROUP_SINCE: i16 = 9;
 const TOPIC_IDS_SINCE: i16 = 10;

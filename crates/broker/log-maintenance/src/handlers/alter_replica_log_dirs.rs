@@ -1,4 +1,4 @@
-//! AlterReplicaLogDirs, versions 1 and 2 (KIP-113): moves replicas between this broker's log directories.
+//! AlterReplicaLogDirs, versions 0 to 2 (KIP-113): moves replicas between this broker's log directories.
 //!
 //! The answer says that a move has begun; DescribeLogDirs shows how far it is. A cordoned directory is refused as a target.
 //!
@@ -23,7 +23,7 @@ use storage::log_manager::LogDir;
 
 use crate::Context;
 
-pub(super) const VERSIONS: RangeInclusive<i16> = 1..=2;
+pub(super) const VERSIONS: RangeInclusive<i16> = 0..=2;
 
 pub(super) fn handle(context: &Context, request: AlterReplicaLogDirsRequest) -> AlterReplicaLogDirsResponse {
     let mut results: BTreeMap<Str, Vec<AlterReplicaLogDirPartitionResult>> = BTreeMap::new();

@@ -1,4 +1,4 @@
-//! DescribeLogDirs, versions 1 to 5: describes this broker's log directories and the replicas in them.
+//! DescribeLogDirs, versions 0 to 5: describes this broker's log directories and the replicas in them.
 //!
 //! Version 3 added a top-level error, 4 (KIP-827) total and usable bytes of the volume, 5 (KIP-1066) whether the
 //! directory is cordoned. The copy of a log that moves is marked, with how far it is behind. A directory that failed is reported with KAFKA_STORAGE_ERROR.
@@ -23,7 +23,7 @@ use storage::log_manager::LogDir;
 
 use crate::Context;
 
-pub(super) const VERSIONS: RangeInclusive<i16> = 1..=5;
+pub(super) const VERSIONS: RangeInclusive<i16> = 0..=5;
 
 /// Partitions by directory and topic.
 type ReplicasByDir = BTreeMap<PathBuf, BTreeMap<String, Vec<DescribeLogDirsPartition>>>;

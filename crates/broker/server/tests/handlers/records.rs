@@ -1,6 +1,7 @@
 //! Produce, Fetch, ListOffsets, OffsetForLeaderEpoch and DeleteRecords.
 
 use model::ErrorCode;
+use protocol::legacy::OLD_STYLE_OFFSETS;
 use protocol::messages::delete_records::{DeleteRecordsPartition, DeleteRecordsRequest, DeleteRecordsTopic};
 use protocol::messages::fetch::FetchRequest;
 use protocol::messages::init_producer_id::InitProducerIdRequest;
@@ -250,4 +251,16 @@ fn a_restart_fences_the_old_leader_epoch() {
     let ends = client.ok(&OffsetForLeaderEpochRequest { replica_id: -1, topics, ..Default::default() });
     let end = &ends.topics[0].partitions[0];
     assert_eq!((end.leader_epoch, end.end_offset), (0, 2));
+}
+
+#[test]
+fn list_offsets_0_finds_the_exact_offset_of_a_timestamp() {
+    let node = Node::start();
+    let mut client = node.client();
+    let topic = client.create_topic("t", 1);
+    client.produce(&topic, &batch(&["a", "b", "c"]));
+    for (delta, offset) in [(-1, 0), (1, 1), (9, 3)] {
+        let response = client.send_in(&topic.list_offsets(TIMESTAMP + delta), 0);
+        assert_eq!(OLD_STYLE_OFFSETS.get(&response.topics[0].partitions[0].unknown_tags), [offset]);
+    }
 }

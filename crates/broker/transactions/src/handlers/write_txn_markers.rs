@@ -1,4 +1,4 @@
-//! WriteTxnMarkers, versions 1 to 2: a transaction coordinator, or `kafka-transactions.sh abort`, ends
+//! WriteTxnMarkers, versions 0 to 2: a transaction coordinator, or `kafka-transactions.sh abort`, ends
 //! transactions in this broker's partitions.
 //!
 //! - Version 2 (KIP-1228) adds the transaction version. From transaction version 2 on, markers have a higher
@@ -22,7 +22,7 @@ use tokio::time::Instant;
 use crate::markers::{AppendedMarker, TransactionEnd};
 use crate::{Context, Transactions, topic_ids};
 
-pub(super) const VERSIONS: RangeInclusive<i16> = 1..=2;
+pub(super) const VERSIONS: RangeInclusive<i16> = 0..=2;
 
 /// A topic name, and the result for each partition.
 type Topic = (Str, Vec<(i32, Result<AppendedMarker, ErrorCode>)>);

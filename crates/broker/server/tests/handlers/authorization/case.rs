@@ -76,7 +76,7 @@ impl<'a> Case<'a> {
             needs: needs.to_vec(),
             is_filtered: false,
             exchange: Box::new(exchange),
-            versions: Q::VERSION_MIN..=Q::VERSION_MAX,
+            versions: Q::LEGACY_VERSION_MIN..=Q::VERSION_MAX,
             listener: None,
             withheld: Vec::new(),
             resource_name: "*",

@@ -34,13 +34,20 @@ use crate::authorization::secured::{acl, delete_acls, describe_quorum};
 
 pub(super) fn security() -> Vec<Case<'static>> {
     vec![
-        Case::new(&[(Describe, Cluster)], |_| DescribeAclsRequest::all()),
+        Case::new(&[(Describe, Cluster)], |version| DescribeAclsRequest {
+            pattern_type_filter: widest_pattern_filter(version),
+            ..DescribeAclsRequest::all()
+        }),
         Case::new(&[(Alter, Cluster)], |_| {
             let creation =
                 AclCreation { principal: "User:other".into(), ..acl(Permission::Allow, (Read, Topic), "*") };
             new!(CreateAclsRequest { creations: vec![creation] })
         }),
-        Case::new(&[(Alter, Cluster)], |_| delete_acls("User:user")),
+        Case::new(&[(Alter, Cluster)], |version| {
+            let mut request = delete_acls("User:user");
+            request.filters[0].pattern_type_filter = widest_pattern_filter(version);
+            request
+        }),
         empty::<describe_user_scram_credentials::DescribeUserScramCredentialsRequest>(Describe),
         Case::new(&[(Alter, Cluster)], |_| {
             let (salt, salted_password) = (vec![1; 16].into(), vec![2; 32].into());
@@ -132,4 +139,9 @@ pub(super) fn between_nodes() -> Vec<Case<'static>> {
 /// Describes a request with default fields. Its denial proves that authorization precedes validation.
 fn empty<Q: Request>(operation: Operation) -> Case<'static> {
     Case::new(&[(operation, Cluster)], |_| Q::default()).may_fail()
+}
+
+/// Returns ANY, or LITERAL for version 0, which has no other patterns.
+fn widest_pattern_filter(version: i16) -> i8 {
+    if version == 0 { 3 } else { 1 }
 }
