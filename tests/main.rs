@@ -76,6 +76,7 @@ mod tiering {
     mod crashes;
     mod deletes;
     mod failover;
+    mod fetch_waits;
     mod model;
     mod replicas;
     mod s3;

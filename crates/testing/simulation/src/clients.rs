@@ -162,6 +162,10 @@ pub(crate) async fn fetch(
         high_watermark: data.high_watermark,
     };
     let Records::Bytes(bytes) = &data.records else { return Ok(fetched) };
+    assert!(
+        !bytes.is_empty() || from >= data.last_stable_offset,
+        "{topic}-{partition} on {broker}: nothing at offset {from}: {data:?}"
+    );
     for (header, batch) in Batches::new(bytes).map_while(Result::ok) {
         if let Err(error) = model::batch::check_crc(batch) {
             // The final check of every replica fails unless the damage is repaired by then.
@@ -221,9 +225,13 @@ async fn fetch_partition(
     request: FetchRequest,
 ) -> Result<PartitionData, ClientError> {
     let topics = vec![FetchTopic { topic: topic.into(), partitions: vec![wanted], ..Default::default() }];
-    let request = FetchRequest { min_bytes: 1, isolation_level: 1, topics, ..request };
+    let request = FetchRequest { min_bytes: pick(&[0, 1, 1, 1]), isolation_level: 1, topics, ..request };
     let mut response = cluster.send_at_most(Target::Broker(broker), FETCH_VERSION, &request).await?;
     check(response.error_code)?;
+    if response.responses.is_empty() {
+        assert!(response.throttle_time_ms > 0, "{topic} on {broker}: {response:?}");
+        return Err(ClientError::Invalid("its remote records have not arrived".to_owned()));
+    }
     let data = response.responses.remove(0).partitions.remove(0);
     check(data.error_code).map(|()| data)
 }

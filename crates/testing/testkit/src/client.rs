@@ -138,7 +138,11 @@ impl Client {
         let topic = &request.topics[0];
         let partition = (&*topic.topic, topic.partitions[0].partition);
         let mut response = self.call_leader(partition, request, requests::FETCH_VERSION, |response| {
-            response.responses[0].partitions[0].error_code
+            // A throttled response has no partitions, and is retried.
+            response
+                .responses
+                .first()
+                .map_or(ErrorCode::RequestTimedOut.code(), |topic| topic.partitions[0].error_code)
         });
         response.responses.remove(0).partitions.remove(0)
     }

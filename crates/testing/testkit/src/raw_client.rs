@@ -111,7 +111,14 @@ impl RawClient {
 
     /// Sends a fetch for one partition, once, and returns that partition's part of the response.
     pub fn fetch(&mut self, request: &FetchRequest) -> PartitionData {
-        self.answer(request, requests::FETCH_VERSION).responses.remove(0).partitions.remove(0)
+        let mut response = self.answer(request, requests::FETCH_VERSION);
+        if response.responses.is_empty() && response.throttle_time_ms > 0 {
+            return PartitionData {
+                error_code: model::ErrorCode::ThrottlingQuotaExceeded.code(),
+                ..PartitionData::default()
+            };
+        }
+        response.responses.remove(0).partitions.remove(0)
     }
 
     /// Sends raw bytes, without adding a size prefix.

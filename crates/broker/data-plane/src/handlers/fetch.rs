@@ -21,7 +21,7 @@
 //! partition is read. Any fetch, even an empty one, shows that the follower can reach this broker.
 //!
 //! Requesting records that are only in remote storage starts their download. The request waits for them as
-//! for new records, for at least `remote.fetch.max.wait.ms` (the `tiering` crate). Until the client has read
+//! for new records, for at least `remote.fetch.max.wait.ms` (`remote_wait.rs`). Until the client has read
 //! them, they count against a memory limit that all responses share (`node::response_memory`).
 //!
 //! A consumer that has exceeded its quota gets a throttle time and no records (KIP-219).
@@ -31,6 +31,7 @@ mod copy;
 mod memory_permit;
 mod read;
 mod read_replica;
+mod remote_wait;
 mod report;
 mod respond;
 mod scan;
@@ -40,7 +41,6 @@ use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::time::Duration;
 
-use config::keys;
 use model::{BrokerEpoch, BrokerId, ErrorCode, Offset, clamp};
 use network::compute::Lane;
 use network::connection::Reply;
@@ -111,7 +111,6 @@ fn start(mut fetch: Fetch, wait: Duration) -> Reply {
             None => Reply::Close("fetch response cannot be encoded".to_owned()),
         };
     }
-    let wait = fetch.remote_wait().map_or(wait, |remote| wait.max(remote));
     let deadline = Instant::now() + wait;
     if fetch.session.is_from_follower && fetch.context.resources.is_offloaded() {
         // The estimate for decoding is several times what the wait needs, and would keep the other fetchers' requests out.
@@ -337,18 +336,11 @@ impl Fetch {
         }
     }
 
-    /// Returns the wait time for records that are being fetched from remote storage, or `None` if there are
-    /// none.
-    fn remote_wait(&self) -> Option<Duration> {
-        let service = (self.round.remote_reads_awaited > 0).then_some(&self.context.service)?;
-        let wait_ms = service.node.live.broker_number(keys::REMOTE_FETCH_MAX_WAIT_MS);
-        Some(clamp::timeout(wait_ms))
-    }
-
     /// Returns whether the response can be sent now.
     fn is_done(&self) -> bool {
         !self.round.is_cut_short
             && !self.round.end_wait.is_pending
+            && !self.has_only_pending_records()
             && (!self.may_wait || self.round.counted_bytes >= self.min_bytes as u128 || self.round.is_urgent)
     }
 
@@ -369,7 +361,9 @@ impl Fetch {
             }
         }
         let watch = Arc::clone(&self.session.session.lock().watch);
+        let began = Instant::now();
         loop {
+            deadline = self.remote_wait().map_or(deadline, |wait| deadline.max(began + wait));
             // Nothing announces the end of a pause.
             deadline = self.round.pause.take().map_or(deadline, |pause| deadline.min(Instant::now() + pause));
             let until = self.round.end_wait.until().unwrap_or(deadline);

@@ -66,8 +66,9 @@ impl Partition {
         read: PartitionRead,
         request: ReadRequest,
     ) -> Result<PartitionRead, PartitionError> {
+        let max_bytes = request.max_bytes.max(usize::from(request.min_one_batch));
         // A reader at the log end isolation level is not a consumer, and only wants recently written records.
-        if !read.is_remote || request.isolation == FetchIsolation::LogEnd || request.max_bytes == 0 {
+        if !read.is_remote || request.isolation == FetchIsolation::LogEnd || max_bytes == 0 {
             return Ok(read);
         }
         let (Some(remote), Some(this)) = (self.host.remote.get(), self.this.upgrade()) else {
@@ -75,7 +76,7 @@ impl Partition {
         };
         let remote_request = RemoteReadRequest {
             offset: request.offset,
-            max_bytes: request.max_bytes,
+            max_bytes,
             needs_aborted: request.isolation == FetchIsolation::TxnCommitted,
         };
         Ok(match remote.read(&this, remote_request)? {

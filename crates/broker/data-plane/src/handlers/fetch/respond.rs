@@ -28,8 +28,8 @@ const PARTS_MAX: usize = 1024;
 /// The result of charging a consumer's quota.
 #[derive(Clone, Copy, Default)]
 pub(super) struct QuotaCharge {
-    throttle_time: Duration,
-    withholds_records: bool,
+    pub(super) throttle_time: Duration,
+    pub(super) withholds_records: bool,
 }
 
 impl Fetch {
@@ -55,7 +55,7 @@ impl Fetch {
 
     /// Builds the response after [`Self::try_prepare`] has succeeded. Returns `None` if it cannot be encoded.
     pub(super) fn respond(mut self) -> Option<Response> {
-        let QuotaCharge { throttle_time, withholds_records } = self.quota_charge.unwrap_or_default();
+        let QuotaCharge { throttle_time, withholds_records } = self.final_charge();
         if withholds_records {
             return self.respond_without_records(throttle_time);
         }
