@@ -56,6 +56,9 @@ def age_topic(topic: Topic, writer: Writer) -> int:
         topic.write_end(writer)
         # Apache Kafka expires nothing in an idle log.
         if not IS_KAFKA:
+            if not topic.keeps_last_record:
+                # Releases up to 0.3 refuse the setting, and always erase. `verify_coverage` checks the outcome.
+                broker.run_ottla("config", "set", f"topic:{topic.name}", "ottla.erase.last.tombstone=true")
             broker.configure(TOPIC, topic.name, {"min.compaction.lag.ms": 0, "max.compaction.lag.ms": 100})
             wait_until_removed(writer, witness)
             broker.configure(TOPIC, topic.name, CLEANER_PAUSED)

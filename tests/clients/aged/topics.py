@@ -78,12 +78,14 @@ class Topic:
     is_compacted: bool = True
     is_trimmed: bool = False
     is_tiered: bool = False
+    keeps_last_record: bool = False
 
 
 TOPICS = [
     Topic("overwritten", overwrite),
     Topic("all-codecs", partial(update, codecs=CODECS), is_trimmed=True),
     Topic("tombstone-last", update, end_with_tombstone),
+    Topic("tombstone-kept", overwrite, end_with_tombstone, keeps_last_record=True),
     Topic("shortened-last", overwrite, end_with_record_and_tombstone),
     Topic("emptied", delete_all, end_with_tombstone),
     Topic("marker-last", transact, end_with_marker),

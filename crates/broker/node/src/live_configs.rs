@@ -119,6 +119,9 @@ impl TopicConfigs for LiveConfigs {
         let overrides = image.configs(&ConfigResource::topic(topic)).unwrap_or(&none);
         let dynamic = image.dynamic_broker_configs(BrokerId(self.config.node_id()));
         let mut config = topic_log_config(&self.config, &dynamic, overrides);
+        if overrides.get(topic::OTTLA_ERASE_LAST_TOMBSTONE).is_none() {
+            config.erases_last_tombstone = image.erases_last_tombstone_by_default();
+        }
         config.tiered = config.tiered.filter(|_| may_be_tiered(topic));
         config.schema_validation =
             config.schema_validation.filter(|_| may_validate_schemas(&self.config, topic));

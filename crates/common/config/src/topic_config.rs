@@ -49,6 +49,7 @@ pub fn topic_log_config(
         delete_retention_ms: topic.long(topic::DELETE_RETENTION_MS),
         min_compaction_lag_ms: topic.long(topic::MIN_COMPACTION_LAG_MS),
         max_compaction_lag_ms: topic.long(topic::MAX_COMPACTION_LAG_MS),
+        erases_last_tombstone: topic.boolean(topic::OTTLA_ERASE_LAST_TOMBSTONE),
         min_cleanable_dirty_ratio: topic.double(topic::MIN_CLEANABLE_DIRTY_RATIO),
         file_delete_delay_ms: topic.long(topic::FILE_DELETE_DELAY_MS),
         preallocate: topic.boolean(topic::PREALLOCATE),

@@ -30,6 +30,8 @@ pub struct LogConfig {
     pub delete_retention_ms: i64,
     pub min_compaction_lag_ms: i64,
     pub max_compaction_lag_ms: i64,
+    /// Whether compaction may remove the log's last record.
+    pub erases_last_tombstone: bool,
     pub min_cleanable_dirty_ratio: f64,
     pub file_delete_delay_ms: i64,
     pub preallocate: bool,
@@ -173,6 +175,7 @@ impl Default for LogConfig {
             delete_retention_ms: DAY.0,
             min_compaction_lag_ms: 0,
             max_compaction_lag_ms: i64::MAX,
+            erases_last_tombstone: false,
             min_cleanable_dirty_ratio: 0.5,
             file_delete_delay_ms: 60_000,
             preallocate: false,

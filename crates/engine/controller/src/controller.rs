@@ -204,13 +204,14 @@ impl Controller {
         self.node.term().is_ok()
     }
 
-    /// Returns the feature records of a new cluster. They are committed with its first records, which
+    /// Returns the features and defaults of a new cluster. They are committed with its first records, which
     /// register the first broker.
     fn bootstrap(&self, image: &MetadataImage) -> Vec<MetadataRecord> {
         if image.feature_level(METADATA_VERSION) > 0 {
             return Vec::new();
         }
         let mut records = self.first_records.clone();
+        records.push(metadata::cluster_defaults_record());
         if image_with(image, &records).feature_level(ELIGIBLE_LEADER_REPLICAS_VERSION) > 0 {
             records.extend(alter_configs::one_min_insync_replicas(image, self.rules()));
         }

@@ -6,6 +6,7 @@
 pub(crate) mod acl;
 pub(crate) mod broker;
 pub(crate) mod client_quota;
+pub(crate) mod cluster_defaults;
 pub(crate) mod completeness;
 pub(crate) mod delegation_token;
 pub(crate) mod deleted_topic;

@@ -22,6 +22,7 @@ pub use image::broker::{
     restored_incarnation_id, write_topic_defaults,
 };
 pub use image::client_quota::{QuotaEntity, QuotaValues};
+pub use image::cluster_defaults::cluster_defaults_record;
 pub use image::completeness::{Awaited, Completeness};
 pub use image::delegation_token::DelegationToken;
 pub use image::deleted_topic::{

@@ -51,11 +51,21 @@ pub(crate) struct Retained {
     pub(crate) next_horizon: Millis,
     /// The time at which the oldest was written. It is not checkpointed, so a restart can cause one early compaction.
     pub(crate) oldest: Millis,
+    /// The offset that the compaction has kept as the log's last record, and the `next_horizon` without that record. It is not
+    /// checkpointed either.
+    pub(crate) without_last: Option<(Offset, Millis)>,
 }
 
 impl Retained {
-    pub(crate) const NONE: Self = Self { next_horizon: Millis(i64::MAX), oldest: Millis(i64::MAX) };
-    pub(crate) const UNKNOWN: Self = Self { next_horizon: Millis(0), oldest: Millis(0) };
+    pub(crate) const NONE: Self =
+        Self { next_horizon: Millis(i64::MAX), oldest: Millis(i64::MAX), without_last: None };
+    pub(crate) const UNKNOWN: Self = Self { next_horizon: Millis(0), oldest: Millis(0), without_last: None };
+
+    /// Returns the earliest time at which a compaction that keeps `last_record` can remove a tombstone.
+    pub(crate) fn next_removal(self, last_record: Option<Offset>) -> Millis {
+        let unchanged = self.without_last.filter(|(offset, _)| Some(*offset) == last_record);
+        unchanged.map_or(self.next_horizon, |(_, horizon)| horizon)
+    }
 }
 
 /// The tombstone state of one log.

@@ -8,7 +8,7 @@ use protocol::messages::fetch::FetchRequest;
 use protocol::{Records, tags};
 use testkit::requests;
 
-use crate::client::{Client, Resource, TIMESTAMP};
+use crate::client::{Client, Resource, TIMESTAMP, eventually};
 use crate::node::Node;
 
 /// The offsets that each batch spans. The offset after them is a gap.
@@ -154,4 +154,26 @@ fn a_copy_gets_the_batches_as_they_are_stored() {
     request.unknown_tags.mark(tags::STORED_BATCHES);
     let counts: Vec<i32> = fetch(&mut client, &request, 12).iter().map(|it| it.records_count).collect();
     assert_eq!(counts, [0, 3, 0, 1]);
+}
+
+#[test]
+fn a_new_cluster_erases_the_last_tombstone_only_on_request() {
+    let node =
+        Node::start_with(&[("log.cleaner.backoff.ms", "10"), ("log.cleaner.dedupe.buffer.size", "2097152")]);
+    let mut client = node.client();
+    let topic = client.create_topic("t", 1);
+    let mut tombstones = BatchBuilder::new();
+    [b"a", b"b"].into_iter().for_each(|key| tombstones.push(TIMESTAMP, Some(key), None, &[]));
+    client.import(&topic, &tombstones.build());
+    for (key, value) in
+        [("delete.retention.ms", "1"), ("max.compaction.lag.ms", "1"), ("cleanup.policy", "compact")]
+    {
+        client.set_config((Resource::Topic, "t"), key, value);
+    }
+    // Both tombstones expire in the same compaction.
+    let records =
+        |client: &mut Client| fetch(client, &requests::fetch("t", 0, 0, 1 << 20), 4)[0].records_count;
+    eventually(|| records(&mut client), &1);
+    client.set_config((Resource::Topic, "t"), "ottla.erase.last.tombstone", "true");
+    eventually(|| records(&mut client), &0);
 }

@@ -165,6 +165,10 @@ config_keys! {
     /// What schema validation does with an invalid record: enforce rejects its batch; audit only counts and logs it.
     OTTLA_SCHEMA_VALIDATION_MODE = "ottla.schema.validation.mode",
         string().default("enforce").one_of(&["enforce", "audit"]).per_entity().medium().internal();
+    /// Whether compaction removes an expired tombstone or transaction marker that is the last record of its partition. Some clients
+    /// cannot read such a partition to its end. In a cluster that release 0.3 or earlier has created or adopted, the default is true.
+    OTTLA_ERASE_LAST_TOMBSTONE = "ottla.erase.last.tombstone",
+        boolean().default("false").per_entity().low().internal();
     /// Whether `_schemas` is protected from deletion, from more partitions and from another cleanup.policy than compact. It has no
     /// effect on other topics.
     OTTLA_REGISTRY_PROTECT = "ottla.registry.protect",

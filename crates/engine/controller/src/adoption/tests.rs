@@ -142,6 +142,15 @@ fn generated_directory_ids_are_recognized_and_never_exported() {
 }
 
 #[test]
+fn an_adopted_cluster_keeps_last_tombstones_unlike_one_of_release_0_3() {
+    let Adopted { survey, .. } = adopt(&stopped(0)).unwrap().unwrap();
+    assert!(!survey.image.erases_last_tombstone_by_default());
+    let mut earlier = metadata::MetadataImage::new(CLUSTER);
+    earlier.apply(&[metadata_version()], Offset(0)).unwrap();
+    assert!(earlier.erases_last_tombstone_by_default());
+}
+
+#[test]
 fn torn_last_batch_is_ignored() {
     for torn_bytes in [1, 60, 100] {
         let survey = node().survey(&stopped(torn_bytes), Path::new(DIR)).unwrap().unwrap();

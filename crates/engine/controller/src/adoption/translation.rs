@@ -15,7 +15,7 @@ use std::collections::BTreeMap;
 use std::io;
 
 use bytes::Bytes;
-use metadata::{MetadataRecord, RecordError};
+use metadata::{METADATA_VERSION, MetadataRecord, RecordError, cluster_defaults_record};
 use model::control::ControlRecordType;
 use model::{BATCH_HEADER_LEN, BatchHeader, Millis, Offset, Records, Uuid};
 use protocol::Message as _;
@@ -100,6 +100,13 @@ impl Translation {
                 }
                 // The quorum itself knows its controllers, and no-ops change nothing.
                 R::RegisterController(_) | R::NoOp(_) => {}
+                // Every cluster has this record, in its snapshot or in its log.
+                R::FeatureLevel(feature) if feature.name == METADATA_VERSION => {
+                    self.transaction
+                        .as_mut()
+                        .unwrap_or(ready)
+                        .extend([R::FeatureLevel(feature), cluster_defaults_record()]);
+                }
                 other => self.transaction.as_mut().unwrap_or(ready).push(with_directories(other)),
             }
         }

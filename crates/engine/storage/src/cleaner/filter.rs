@@ -11,6 +11,7 @@
 //! When the cleaner first retains a tombstone, or a marker whose transaction has no data left, it gives the
 //! batch a delete horizon: attribute bit 6 is set and the horizon replaces the base timestamp. Once the
 //! horizon has passed, these records are removed, unless a copy of the log in progress has yet to read them.
+//! The log's last record stays until another follows, because many clients find the end of a log only by reading that record.
 
 use std::collections::HashMap;
 
@@ -39,6 +40,8 @@ pub(crate) struct FilterRules {
     pub(crate) delete_retention_ms: i64,
     /// Tombstones and markers from this offset on are retained past their horizon.
     pub(crate) held_from: Offset,
+    /// Offset of the log's last record, if it must be kept.
+    pub(crate) last_record: Option<Offset>,
     pub(crate) last_of_producers: HashMap<ProducerId, LastOfProducer>,
     /// The topic's codec and compression level. Other codecs use their default level.
     pub(crate) level_of: Option<(Compression, Option<i32>)>,
@@ -113,15 +116,22 @@ struct ScannedRecord {
     is_retained: bool,
 }
 
+impl ScannedRecord {
+    fn offset(&self, header: &BatchHeader) -> Offset {
+        Offset(header.base_offset.0.saturating_add(i64::from(self.offset_delta)))
+    }
+}
+
 impl<'a> Filter<'a> {
     pub(crate) fn new(rules: FilterRules, newest: &'a Newest, transactions: Transactions) -> Self {
+        let without_last = rules.last_record.map(|offset| (offset, Retained::NONE.next_horizon));
         Self {
             rules,
             newest,
             transactions,
             counts: Counts::default(),
             removed_below: Offset(0),
-            retained: Retained::NONE,
+            retained: Retained { without_last, ..Retained::NONE },
             scratch: Scratch::default(),
         }
     }
@@ -171,7 +181,8 @@ impl<'a> Filter<'a> {
         let horizon = header.attributes.has_delete_horizon().then_some(header.base_timestamp);
         let is_past_horizon = horizon.is_some_and(|horizon| horizon <= self.rules.now.0);
         let is_expired = is_past_horizon && header.last_offset() < self.rules.held_from;
-        let discards_all = discardable && (!is_control || is_expired);
+        let is_last = Some(header.last_offset()) == self.rules.last_record;
+        let discards_all = discardable && (!is_control || is_expired && !is_last);
         if discards_all && is_control {
             self.removed_below = header.next_offset();
         }
@@ -189,15 +200,7 @@ impl<'a> Filter<'a> {
         let needs_horizon = horizon.is_none() && (has_tombstone && !is_control || discardable && is_control);
         let new_horizon = self.rules.now.0.saturating_add(self.rules.delete_retention_ms);
         if has_tombstone && !is_control {
-            let retry_at = self.rules.now.0.saturating_add(RETRY_MS);
-            let due = if is_past_horizon { retry_at } else { horizon.unwrap_or(new_horizon) };
-            self.retained.next_horizon = self.retained.next_horizon.min(Millis(due));
-            // A batch was written before its first compaction, so a later timestamp is wrong. Treat such a tombstone as
-            // old, or a timestamp far in the future would postpone its removal.
-            let first_compacted =
-                horizon.unwrap_or(new_horizon).saturating_sub(self.rules.delete_retention_ms);
-            let written = if header.max_timestamp <= first_compacted { header.max_timestamp } else { 0 };
-            self.retained.oldest = self.retained.oldest.min(Millis(written));
+            self.note_tombstones(header, records, horizon, new_horizon);
         }
         if kept == 0 {
             let is_needed = keep_header || self.is_last_of_producer(header);
@@ -209,6 +212,30 @@ impl<'a> Filter<'a> {
         }
         let horizon = needs_horizon.then_some(new_horizon);
         self.rewrite(header, codec, plain, records, horizon, output).map(Decision::Rewritten)
+    }
+
+    /// Records when the retained tombstones of a data batch can be removed. A batch without a `horizon` gets `new_horizon`.
+    fn note_tombstones(
+        &mut self,
+        header: &BatchHeader,
+        seen: &[ScannedRecord],
+        horizon: Option<i64>,
+        new_horizon: i64,
+    ) {
+        let mut tombstones = seen.iter().filter(|record| record.is_retained && record.is_tombstone);
+        let has_others = tombstones.any(|record| Some(record.offset(header)) != self.rules.last_record);
+        let is_held = has_others && horizon.is_some_and(|horizon| horizon <= self.rules.now.0);
+        let horizon = horizon.unwrap_or(new_horizon);
+        let due = Millis(if is_held { self.rules.now.0.saturating_add(RETRY_MS) } else { horizon });
+        self.retained.next_horizon = self.retained.next_horizon.min(due);
+        if let Some((_, next_horizon)) = self.retained.without_last.as_mut().filter(|_| has_others) {
+            *next_horizon = due.min(*next_horizon);
+        }
+        // A batch was written before its first compaction, so a later timestamp is wrong. Treat such a tombstone as
+        // old, or a timestamp far in the future would postpone its removal.
+        let first_compacted = horizon.saturating_sub(self.rules.delete_retention_ms);
+        let written = if header.max_timestamp <= first_compacted { header.max_timestamp } else { 0 };
+        self.retained.oldest = self.retained.oldest.min(Millis(written));
     }
 
     /// Decodes the records into `seen` in one pass.
@@ -248,12 +275,13 @@ impl<'a> Filter<'a> {
             seen.iter().filter_map(|record| record.key).fold(0, |sum, key| sum ^ self.newest.touch(key));
         std::hint::black_box(touched);
         for (records_before, record) in (self.counts.read..).zip(seen) {
-            let offset = Offset(header.base_offset.0.saturating_add(i64::from(record.offset_delta)));
+            let offset = record.offset(header);
             if offset >= end_offset {
                 continue;
             }
             record.is_retained = match record.key {
                 Some(key) if self.newest.is_superseded(key, offset, records_before) => false,
+                _ if Some(offset) == self.rules.last_record => true,
                 Some(_) if record.is_tombstone && is_expired => {
                     self.removed_below = header.next_offset();
                     false

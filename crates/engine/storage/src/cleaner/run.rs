@@ -97,6 +97,7 @@ impl<'a> Run<'a> {
             now: self.now,
             delete_retention_ms,
             held_from,
+            last_record: candidate.last_record,
             last_of_producers,
             level_of,
         };
@@ -189,5 +190,6 @@ fn allows(current: &LogConfig, planned: &LogConfig) -> bool {
     current.cleanup_policy.compact
         && current.min_compaction_lag_ms <= planned.min_compaction_lag_ms
         && current.delete_retention_ms <= planned.delete_retention_ms
+        && (current.erases_last_tombstone || !planned.erases_last_tombstone)
         && (current.hold.is_none() || planned.hold.is_some())
 }

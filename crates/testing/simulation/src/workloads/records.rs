@@ -110,6 +110,7 @@ pub(super) fn compaction() -> Settings {
         ("delete.retention.ms", pick(&["100", "1000"])),
         ("segment.ms", pick(&["500", "2000"])),
         ("max.compaction.lag.ms", pick(&["9223372036854775807", COMPACTION_DEADLINE_MS])),
+        ("ottla.erase.last.tombstone", pick(&["false", "true"])),
     ])
 }
 

@@ -73,7 +73,10 @@ async fn export_writes_a_full_snapshot_and_an_unused_term() {
     // Static voters are not in the snapshot.
     assert_eq!(control, [ControlRecordType::SnapshotHeader, ControlRecordType::SnapshotFooter]);
     let mut again = MetadataImage::new("c");
-    again.apply(&records, image.offset()).unwrap();
+    // Kafka cannot read the defaults, and an adoption adds them again.
+    let defaults = metadata::cluster_defaults_record();
+    assert!(!records.contains(&defaults));
+    again.apply(&[records, vec![defaults]].concat(), image.offset()).unwrap();
     assert_eq!(again, *image);
     let state = String::from_utf8(bytes(&fs, &format!("{LOG}/quorum-state"))).unwrap();
     let epoch = export.id().epoch.0 + 1;

@@ -24,6 +24,7 @@ fn rules(now: i64) -> FilterRules {
         now: Millis(now),
         delete_retention_ms: HORIZON - NOW,
         held_from: Offset(i64::MAX),
+        last_record: None,
         last_of_producers: HashMap::new(),
         level_of: None,
     }
@@ -122,6 +123,20 @@ fn tombstones_and_unused_markers_go_at_their_horizon_unless_a_copy_needs_them() 
         assert_eq!(outcome(HORIZON - 1, 11), (Some(1), 0));
         assert_eq!(outcome(HORIZON, 10), (Some(1), 0));
         assert_eq!(outcome(HORIZON, 11), (None, 11));
+    }
+}
+
+#[test]
+fn the_last_record_of_a_log_outlives_its_horizon() {
+    let newest = newest(&[]);
+    let expired =
+        [batch(at(9), "AB"), marker(10, TransactionMarker::Commit), marker(10, TransactionMarker::Abort)];
+    for batch in expired.map(|batch| with_horizon(&batch)).into_iter().chain([batch(at(10), "-")]) {
+        for (last_record, expected) in [(10, Some(1)), (11, None)] {
+            let rules = FilterRules { last_record: Some(Offset(last_record)), ..rules(HORIZON) };
+            let mut filter = Filter::new(rules, &newest, Transactions::default());
+            assert_eq!(kept(&mut filter, &batch), expected);
+        }
     }
 }
 

@@ -7,8 +7,16 @@ use crate::log::LogConfig;
 
 const MAX_LAG_MS: i64 = 5_000;
 
+fn keeping() -> LogConfig {
+    LogConfig { max_compaction_lag_ms: MAX_LAG_MS, min_cleanable_dirty_ratio: 1.0, ..compacted() }
+}
+
+fn erasing() -> LogConfig {
+    LogConfig { erases_last_tombstone: true, ..keeping() }
+}
+
 fn world() -> World {
-    World::new(LogConfig { max_compaction_lag_ms: MAX_LAG_MS, min_cleanable_dirty_ratio: 1.0, ..compacted() })
+    World::new(erasing())
 }
 
 /// Lets time pass, runs the cleaner until it has nothing to do, and returns the number of records.
@@ -55,7 +63,7 @@ fn timestamps_in_the_future_do_not_postpone_compaction() {
 
 #[test]
 fn a_tombstone_that_was_compacted_early_causes_no_run_before_its_deadline() {
-    let config = LogConfig { max_compaction_lag_ms: MAX_LAG_MS, ..compacted() };
+    let config = LogConfig { max_compaction_lag_ms: MAX_LAG_MS, erases_last_tombstone: true, ..compacted() };
     let mut world = World::new(config.clone());
     world.write(&[(1, Some(1)), (2, Some(2)), (1, None)], Compression::None);
     world.log.lock().unwrap().roll(Offset(3), world.now()).unwrap();
@@ -73,4 +81,38 @@ fn a_log_keeps_its_largest_timestamp_when_its_last_tombstone_is_erased() {
     let before = world.log.lock().unwrap().offset_of_max_timestamp().unwrap().unwrap();
     assert_eq!([MAX_LAG_MS + 10, 1_000].map(|ms| records_after(&mut world, ms)), [2, 1]);
     assert_eq!(world.log.lock().unwrap().offset_of_max_timestamp().unwrap(), Some(before));
+}
+
+/// Returns a log that has lost a value and a tombstone, and ends with an expired tombstone.
+fn with_last_tombstone() -> World {
+    let mut world = World::new(keeping());
+    world.write(&[(1, Some(1)), (2, None), (1, None)], Compression::None);
+    assert_eq!([MAX_LAG_MS + 10, 1_000].map(|ms| records_after(&mut world, ms)), [2, 1]);
+    world.pass(1 << 30);
+    assert!(world.clean().is_none(), "the last tombstone causes another run");
+    world
+}
+
+#[test]
+fn the_last_tombstone_stays_until_a_committed_record_follows() {
+    for restarts in [false, true] {
+        let mut world = with_last_tombstone();
+        if restarts {
+            world.restart_from(world.fs.crash_of_process());
+            assert_eq!(records_after(&mut world, 1), 1);
+        }
+        world.commits = false;
+        world.write(&[(3, Some(3))], Compression::None);
+        assert!(world.clean().is_none());
+        world.commits = true;
+        assert_eq!(records_after(&mut world, 1), 1);
+        world.check();
+    }
+}
+
+#[test]
+fn a_changed_setting_erases_a_tombstone_that_was_kept() {
+    let mut world = with_last_tombstone();
+    world.log.lock().unwrap().update_config(crate::SharedConfig::from(erasing()));
+    assert_eq!(records_after(&mut world, 1), 0);
 }

@@ -43,6 +43,8 @@ pub struct Candidate {
     pub first_dirty_offset: Offset,
     /// Base offset of the first segment that is left alone.
     pub first_uncleanable_offset: Offset,
+    /// Offset of the last record that every consumer can read, if it must be kept.
+    pub last_record: Option<Offset>,
     pub clean_bytes: u64,
     pub cleanable_bytes: u64,
     /// Size of the dirty segments, including those that cannot be cleaned yet.
@@ -103,15 +105,17 @@ impl Candidate {
             segments.get(holding..).unwrap_or_default().iter().map(|segment| segment.first_timestamp);
         let oldest = overdue.filter(|timestamp| *timestamp > 0).min();
         let clean_until = now.0.saturating_sub(config.max_compaction_lag_ms.max(0));
+        let last_record = (!config.erases_last_tombstone).then(|| Offset(bounds.last_stable_offset.0 - 1));
         Self {
             first_dirty_offset,
             first_uncleanable_offset,
+            last_record,
             clean_bytes: bytes(segments.get(..before.min(whole)).unwrap_or_default()),
             cleanable_bytes: bytes(segments.get(holding..whole).unwrap_or_default()),
             dirty_bytes: bytes(segments.get(holding..).unwrap_or_default()),
             overdue_ms: oldest.map_or(0, |oldest| clean_until.saturating_sub(oldest).max(0)),
             has_expired_tombstones: config.max_compaction_lag_ms < i64::MAX
-                && bounds.retained_tombstones.next_horizon <= now
+                && bounds.retained_tombstones.next_removal(last_record) <= now
 && bounds.retained_tombstones.oldest.0 <= clean_until.saturating_sub(config.delete_retention_ms).max(0)
                 // The lag may have been raised since the last run.
                 && !segments.iter().take(before).any(|segment| is_too_young(&segment)),
