@@ -8,21 +8,14 @@ use super::group::ClassicGroup;
 use super::state::State;
 
 impl ClassicGroup {
-    /// Describes the group. Member metadata and assignments are included only in Stable, when they are valid.
+    /// Describes the group. During a rebalance no protocol is selected, so the members have their last assignments but no metadata.
     pub(in crate::group) fn describe(&self) -> DescribedGroup {
         let is_stable = self.state == State::Stable;
         let protocol_name = if is_stable { self.protocol_name.as_deref() } else { None };
-        let members = self.members.iter().map(|(member_id, member)| {
-            let described = member.describe(member_id);
-            if is_stable {
-                DescribedGroupMember {
-                    member_metadata: member.metadata(protocol_name),
-                    member_assignment: member.assignment.clone(),
-                    ..described
-                }
-            } else {
-                described
-            }
+        let members = self.members.iter().map(|(member_id, member)| DescribedGroupMember {
+            member_metadata: member.metadata(protocol_name),
+            member_assignment: member.assignment.clone(),
+            ..member.describe(member_id)
         });
         DescribedGroup {
             group_id: Str::from(&*self.group_id),

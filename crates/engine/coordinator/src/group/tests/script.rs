@@ -68,6 +68,7 @@ scripts! {
     late_members_are_removed,
     members_vote_for_a_protocol,
     groups_are_described_and_listed,
+    a_rebalancing_group_keeps_its_owners,
     groups_of_other_kinds_are_left_alone,
 }
 
