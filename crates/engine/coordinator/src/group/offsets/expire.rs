@@ -3,7 +3,7 @@
 //! | group | expires | counted from |
 //! |---|---|---|
 //! | simple | everything | the commit |
-//! | Empty | everything | when it became empty, or the commit if an old record lacks that time |
+//! | Empty | everything | when it became empty, or the commit if that is later or an old record lacks the time |
 //! | Stable, protocol type `consumer` | topics that no member is subscribed to | the commit |
 //! | server-side assignment | topics that no member is subscribed to | the commit |
 //! | otherwise | nothing | |
@@ -106,7 +106,7 @@ impl Rule {
     }
 
     fn since(&self, commit_timestamp: Millis) -> Millis {
-        self.empty_since.unwrap_or(commit_timestamp)
+        self.empty_since.map_or(commit_timestamp, |empty_since| empty_since.max(commit_timestamp))
     }
 
     fn is_subscribed(&self, topic: &str) -> bool {

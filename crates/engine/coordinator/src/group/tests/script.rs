@@ -69,6 +69,7 @@ scripts! {
     members_vote_for_a_protocol,
     groups_are_described_and_listed,
     a_rebalancing_group_keeps_its_owners,
+    a_fresh_offset_outlives_its_empty_group,
     groups_of_other_kinds_are_left_alone,
 }
 
