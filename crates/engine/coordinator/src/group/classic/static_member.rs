@@ -18,7 +18,7 @@ use crate::group::timers::Deadline;
 
 impl ClassicGroup {
     /// Replaces a static member and fences its old id. In Stable this needs no rebalance, unless the group's
-    /// selected protocol would change.
+    /// selected protocol or the member's topics change.
     pub(super) fn replace_static_member(
         &mut self,
         step: &mut Step<'_>,
@@ -31,7 +31,11 @@ impl ClassicGroup {
         let Some(old) = self.rename_member(old_member_id, new_member_id) else { return };
         self.change(new_member_id, |member| join.update(member));
         self.reset_session(step, new_member_id);
-        if self.state == State::Stable && self.select_protocol() == self.protocol_name.as_deref() {
+        let has_same_topics = self.have_same_topics(&old, &self.members[new_member_id]);
+        if self.state == State::Stable
+            && has_same_topics
+            && self.select_protocol() == self.protocol_name.as_deref()
+        {
             let mut response = if join.supports_skipping_assignment {
                 self.generation_response(new_member_id)
             } else {

@@ -1,7 +1,8 @@
 //! The topics that the members of a classic consumer group subscribe to.
 //!
 //! Member metadata is normally opaque to the broker. For protocol type `consumer` the format is known, and
-//! the broker parses it so that offsets of subscribed topics neither expire nor are deleted.
+//! the broker parses it so that offsets of subscribed topics neither expire nor are deleted, and to notice when a static
+//! member returns with other topics.
 
 use std::collections::HashSet;
 
@@ -10,12 +11,22 @@ use protocol::records::data::consumer_protocol_subscription::ConsumerProtocolSub
 use protocol::{Decoder, Message, Str};
 
 use super::group::ClassicGroup;
+use super::member::Member;
 
 const CONSUMER_PROTOCOL_TYPE: &str = "consumer";
 
 impl ClassicGroup {
     pub(in crate::group) fn uses_consumer_protocol(&self) -> bool {
         self.protocol_type.as_deref() == Some(CONSUMER_PROTOCOL_TYPE)
+    }
+
+    /// Returns false if two members are known to subscribe to different topics. The order of the topics and the rest of the metadata,
+    /// such as the owned partitions, can change with every restart.
+    pub(super) fn have_same_topics(&self, one: &Member, other: &Member) -> bool {
+        let topics = |member: &Member| {
+            subscribed_topics(member.metadata(self.protocol_name.as_deref())).map(HashSet::<Str>::from_iter)
+        };
+        !self.uses_consumer_protocol() || topics(one) == topics(other)
     }
 
     /// Returns the subscribed topics, or `None` if they are unknown: the members are not consumers, or one

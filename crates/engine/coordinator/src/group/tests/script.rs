@@ -70,6 +70,7 @@ scripts! {
     groups_are_described_and_listed,
     a_rebalancing_group_keeps_its_owners,
     a_fresh_offset_outlives_its_empty_group,
+    a_static_member_returns_with_other_topics,
     groups_of_other_kinds_are_left_alone,
 }
 
