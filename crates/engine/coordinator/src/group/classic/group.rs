@@ -46,6 +46,8 @@ pub(in crate::group) struct ClassicGroup {
     pub(super) initial_delay: InitialDelay,
     /// The generation in the last record, or `None` if no record exists.
     pub(in crate::group) recorded_generation_id: Option<i32>,
+    /// The last generation whose members were restored from a record, which has only the selected one of their protocols.
+    pub(super) restored_generation_id: Option<i32>,
     /// Whether the last record downgraded the group from the consumer protocol. The partitions of the members
     /// that used that protocol are still unassigned.
     pub(in crate::group) is_downgraded: bool,
@@ -79,6 +81,7 @@ impl ClassicGroup {
             sync_deadline: Deadline::default(),
             initial_delay: InitialDelay::default(),
             recorded_generation_id: None,
+            restored_generation_id: None,
             is_downgraded: false,
         }
     }

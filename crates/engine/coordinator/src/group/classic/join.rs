@@ -1,5 +1,6 @@
 //! JoinGroup: a new member joins, or an existing one rejoins for the next generation.
 
+use std::collections::HashSet;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -50,9 +51,11 @@ impl ClassicGroup {
             step.reply(join.ticket, GroupResponse::JoinGroup(join_error("", ErrorCode::GroupMaxSizeReached)));
             // The rejected member may have been the last one that the others were waiting for.
             self.maybe_complete_join_phase(step);
-        } else if !self.supports_protocols(&join.request.protocol_type, &join.request.protocols) {
-            let response = join_error(member_id, ErrorCode::InconsistentGroupProtocol);
-            step.reply(join.ticket, GroupResponse::JoinGroup(response));
+        } else if let Err(error) = self.check_protocols(join) {
+            step.reply(join.ticket, GroupResponse::JoinGroup(join_error(member_id, error)));
+            if error == ErrorCode::CoordinatorLoadInProgress {
+                self.maybe_prepare_rebalance(step, Reason::MemberJoined.into());
+            }
         } else if member_id.is_empty() {
             let front = join.request.group_instance_id.as_ref().unwrap_or(&join.client.client_id);
             let member_id = Arc::from(new_member_id(front));
@@ -68,6 +71,36 @@ impl ClassicGroup {
         if self.state == State::Empty && !self.pending_members.is_empty() {
             step.write(vec![record::group_metadata(self, None)], Vec::new(), GroupTag::default());
         }
+    }
+
+    /// Checks that the joining member has a protocol in common with the group.
+    ///
+    /// Members that were restored from a record may support more protocols than the one that it has, and report them only when they
+    /// rejoin. COORDINATOR_LOAD_IN_PROGRESS makes the client retry until then, and the caller must start that rebalance. Storing all
+    /// protocols would take a version of the record that Kafka does not write, and that readers of `__consumer_offsets` may not know.
+    fn check_protocols(&self, join: &Join) -> Result<(), ErrorCode> {
+        let request = &join.request;
+        if self.supports_protocols(&request.protocol_type, &request.protocols) {
+            return Ok(());
+        }
+        if self.restored_generation_id != Some(self.generation_id)
+            || self.protocol_type.as_deref() != Some(&*request.protocol_type)
+            || request.protocols.is_empty()
+        {
+            return Err(ErrorCode::InconsistentGroupProtocol);
+        }
+        // The member that this request replaces will not report anything else.
+        let replaced = match &request.group_instance_id {
+            Some(instance_id) => self.static_members.get(&**instance_id).and_then(|id| self.members.get(id)),
+            None => self.members.get(&*request.member_id),
+        };
+        let suits_others = replaced.is_some_and(|replaced| {
+            let known: HashSet<&str> = replaced.protocols.iter().map(|protocol| &*protocol.name).collect();
+            let mut added =
+                request.protocols.iter().map(|protocol| &*protocol.name).filter(|name| !known.contains(name));
+            added.any(|name| self.protocol_counts.get(name).copied().unwrap_or(0) + 1 == self.members.len())
+        });
+        if suits_others { Ok(()) } else { Err(ErrorCode::CoordinatorLoadInProgress) }
     }
 
     fn accepts_joining_member(&self, member_id: &str, max_size: usize) -> bool {

@@ -28,6 +28,9 @@ impl ClassicGroup {
                 Some((member_id, member)) => (member_id, Some(*member)),
                 None => (Arc::from(&*metadata.member_id), None),
             };
+            if old.is_none() {
+                self.restored_generation_id = Some(value.generation);
+            }
             if !self.members.contains_key(&member_id) {
                 self.insert(&member_id, member(metadata, value, old));
             }

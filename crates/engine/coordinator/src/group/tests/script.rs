@@ -71,6 +71,7 @@ scripts! {
     a_rebalancing_group_keeps_its_owners,
     a_fresh_offset_outlives_its_empty_group,
     a_static_member_returns_with_other_topics,
+    a_loaded_group_asks_for_its_protocols,
     groups_of_other_kinds_are_left_alone,
 }
 
