@@ -1,10 +1,12 @@
 //! The server-side partition assignors of consumer groups (KIP-848) and, in `simple`, of share groups.
 //!
-//! The assignors are pure and give the same results as Apache Kafka's for the same input. Where Kafka
-//! iterates over members and topics in hash map order, they iterate in id order.
+//! The assignors are pure and first balance a group exactly as Apache Kafka's do. Where Kafka
+//! iterates over members and topics in hash map order, they iterate in id order. `uniform` and `simple` then spread each topic over the
+//! members (`spread.rs`).
 
 mod range;
 pub(super) mod simple;
+mod spread;
 mod uneven;
 mod uniform;
 
@@ -61,6 +63,19 @@ impl Assignor {
     /// `partitions` returns a topic's partition count, or `None` if the topic does not exist, in which case
     /// it is skipped.
     pub(super) fn assign(
+        self,
+        members: &BTreeMap<Arc<str>, MemberSpec>,
+        partitions: &dyn Fn(&Uuid) -> Option<i32>,
+    ) -> BTreeMap<Arc<str>, Partitions> {
+        let mut assigned = self.balance(members, partitions);
+        if self == Self::Uniform {
+            spread::spread(members, &mut assigned);
+        }
+        assigned
+    }
+
+    /// Computes the assignment that Apache Kafka would.
+    fn balance(
         self,
         members: &BTreeMap<Arc<str>, MemberSpec>,
         partitions: &dyn Fn(&Uuid) -> Option<i32>,

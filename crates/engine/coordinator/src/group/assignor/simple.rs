@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use model::Uuid;
 
+use super::spread::spread;
 use super::{MemberSpec, Partitions, have_equal_topics};
 
 /// The name that tools show.
@@ -16,6 +17,21 @@ pub(in crate::group) const NAME: &str = "simple";
 /// Computes the target assignment. The result has an entry for every member. `partitions` returns the
 /// assignable partitions of a topic.
 pub(in crate::group) fn assign(
+    members: &BTreeMap<Arc<str>, MemberSpec>,
+    partitions: &dyn Fn(&Uuid) -> BTreeSet<i32>,
+) -> BTreeMap<Arc<str>, Partitions> {
+    let mut assigned = balance(members, partitions);
+    let topics = members.values().take(1).flat_map(|member| member.topic_ids.iter());
+    // Members that outnumber the partitions share them, and have at most two each.
+    if have_equal_topics(members) && members.len() <= topics.map(|topic_id| partitions(topic_id).len()).sum()
+    {
+        spread(members, &mut assigned);
+    }
+    assigned
+}
+
+/// Computes the assignment that Apache Kafka would.
+pub(super) fn balance(
     members: &BTreeMap<Arc<str>, MemberSpec>,
     partitions: &dyn Fn(&Uuid) -> BTreeSet<i32>,
 ) -> BTreeMap<Arc<str>, Partitions> {

@@ -1,6 +1,7 @@
 mod as_kafka;
 mod histories;
 mod rules;
+mod spreading;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use model::Uuid;
 
+use super::histories::{lost, size};
 use super::{Assignor, MemberSpec, Members, Partitions};
 use crate::group::assignor::simple;
 
@@ -26,19 +27,24 @@ fn the_assignors_answer_as_apache_kafka_does() {
     assert!(compared > 100);
 }
 
+/// Returns the balanced assignment, and checks that spreading its topics keeps the sizes and moves no more partitions.
 fn answered(question: &str) -> String {
     let mut fields = question.split('\t');
     let assignor = fields.next().unwrap();
     let topics: BTreeMap<Uuid, i32> = fields.next().unwrap().split(' ').map(topic).collect();
     let members: Members = fields.map(member).collect();
     let mut answer = String::new();
-    let assigned = match assignor {
-        simple::NAME => {
-            simple::assign(&members, &|topic| (0..topics.get(topic).copied().unwrap_or(0)).collect())
-        }
-        name => Assignor::named(name).unwrap().assign(&members, &|topic| topics.get(topic).copied()),
+    let count = |topic: &Uuid| topics.get(topic).copied();
+    let all = |topic: &Uuid| (0..count(topic).unwrap_or(0)).collect();
+    let (balanced, spread) = match Assignor::named(assignor) {
+        Some(assignor) => (assignor.balance(&members, &count), assignor.assign(&members, &count)),
+        None => (simple::balance(&members, &all), simple::assign(&members, &all)),
     };
-    for (member_id, partitions) in assigned {
+    assert!(topics.len() > 1 || spread == balanced, "{question}");
+    for (member_id, partitions) in balanced {
+        let (before, spread) = (&members[&member_id].assigned, &spread[&member_id]);
+        assert_eq!(size(spread), size(&partitions), "{question}");
+        assert!(lost(before, spread) <= lost(before, &partitions), "{question}");
         let separator = if answer.is_empty() { "" } else { "\t" };
         write!(answer, "{separator}{member_id} {}", shown(&partitions)).unwrap();
     }

@@ -85,12 +85,12 @@ impl Group {
     }
 }
 
-fn size(partitions: &Partitions) -> usize {
+pub(super) fn size(partitions: &Partitions) -> usize {
     partitions.values().map(BTreeSet::len).sum()
 }
 
 /// Counts the partitions that are in `before` but not in `after`.
-fn lost(before: &Partitions, after: &Partitions) -> usize {
+pub(super) fn lost(before: &Partitions, after: &Partitions) -> usize {
     let kept =
         before.iter().filter_map(|(topic, before)| Some(before.intersection(after.get(topic)?).count()));
     size(before) - kept.sum::<usize>()
