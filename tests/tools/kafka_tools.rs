@@ -10,6 +10,7 @@
 //! - `RECORD=1`: records the output with Apache Kafka again.
 //! - `UPDATE=1`: rewrites Ottla's output where it differs on purpose, and the page.
 
+mod acls;
 mod cases;
 mod connections;
 mod normal;

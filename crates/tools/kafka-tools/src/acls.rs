@@ -4,7 +4,7 @@ mod options;
 mod wanted;
 
 use std::collections::BTreeSet;
-use std::io;
+use std::io::{self, IsTerminal as _};
 
 use crate::Tool;
 use crate::admin::{Acls, Admin, Pattern};
@@ -112,18 +112,28 @@ async fn remove(wanted: &Acls, is_forced: bool, admin: &Admin, console: &mut Con
                 "Are you sure you want to remove ACLs: \n {lines}\n from resource filter `{filter}`? (y/n)"
             )
         };
-        if is_forced || confirms(&question, console) {
+        if is_forced || confirms(&question, console)? {
             admin.delete_acls(filter, entries).await.map_err(Throwable::in_execution)?;
         }
     }
     Ok(())
 }
 
-fn confirms(question: &str, console: &mut Console) -> bool {
+/// Asks for confirmation. Fails if a script gives no answer, so that it does not take the ACLs for removed.
+fn confirms(question: &str, console: &mut Console) -> Outcome<bool> {
     console.print_line(question);
     console.flush();
     let mut answer = String::new();
-    io::stdin().read_line(&mut answer).is_ok() && answer.trim().eq_ignore_ascii_case("y")
+    let has_line = io::stdin().read_line(&mut answer).is_ok_and(|len| len > 0);
+    match answer.trim() {
+        "y" | "Y" => Ok(true),
+        "n" | "N" => Ok(false),
+        _ if has_line && io::stdin().is_terminal() => Ok(false),
+        _ => {
+            let message = "failed to confirm the removal: the input has neither y nor n; pass --force";
+            Err(Throwable::new("java.lang.IllegalStateException", message).into())
+        }
+    }
 }
 
 async fn list(options: &Options, admin: &Admin, console: &mut Console) -> Outcome {
