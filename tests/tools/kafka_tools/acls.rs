@@ -26,3 +26,17 @@ fn a_removal_without_an_answer_fails() {
     acls("--remove --topic t").stdin("y\n").succeeds();
     until("the ACL is removed", || !is_listed());
 }
+
+#[test]
+fn an_idempotent_producer_of_a_prefix_gets_its_cluster_acl() {
+    let (tools, broker) = (Tools::install(), BrokerProcess::start(&SETTINGS));
+    let acls = |line: &str| tools.call(&format!("acls --bootstrap-server {} {line}", broker.address()));
+    let producer =
+        "--allow-principal User:alice --producer --idempotent --topic t --resource-pattern-type prefixed";
+    for (action, is_granted) in [("--add", true), ("--remove --force", false)] {
+        acls(&format!("{action} {producer}")).succeeds();
+        until("the change is listed", || {
+            acls("--list --cluster").stdout().contains("IDEMPOTENT_WRITE") == is_granted
+        });
+    }
+}

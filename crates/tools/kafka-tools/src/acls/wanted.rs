@@ -123,9 +123,9 @@ pub(super) fn patterns(options: &Options) -> Outcome<Vec<Pattern>> {
         let pattern = |name: &str| Pattern { resource_type, name: name.trim().to_owned(), kind };
         patterns.extend(options.all(&option)?.into_iter().map(pattern));
     }
-    if kind == PatternKind::LITERAL && options.count(&[opt::CLUSTER, opt::IDEMPOTENT]) > 0 {
+    if options.has(&opt::IDEMPOTENT) || kind == PatternKind::LITERAL && options.has(&opt::CLUSTER) {
         let name = CLUSTER_NAME.to_owned();
-        patterns.push(Pattern { resource_type: ResourceType::Cluster, name, kind });
+        patterns.push(Pattern { resource_type: ResourceType::Cluster, name, kind: PatternKind::LITERAL });
     }
     Ok(patterns)
 }
