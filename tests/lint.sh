@@ -14,6 +14,6 @@ cc -O2 -Wall -Wextra -Werror -S -o /dev/null tests/faults/volatile_drive.c
 tests/lint-web.sh
 tests/embedded/run.sh lint
 cd tests/clients/members/go
-unformatted=$(gofmt -l .)
+unformatted=$(gofmt -l . ../../old)
 [ -z "$unformatted" ] || { echo "gofmt would change: $unformatted" >&2; exit 1; }
 go vet ./...

@@ -4,13 +4,13 @@
 #   tests/run.sh [--install] [--skip STEP]... [STEP...]
 #
 # Steps: format clippy tier1 benches lints deny docs manual chart tier2 routine incidents. All of them run unless some are named.
-# The wide steps run only if they are named: kafka packages containers matrix upgrade codec.
+# The wide steps run only if they are named: kafka packages containers matrix legacy upgrade codec.
 # --install installs missing system packages. Without it they are listed, and whatever needs them is reported as skipped.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
 default_steps=(format clippy tier1 benches lints deny docs manual chart tier2 routine incidents)
-wide_steps=(kafka packages containers matrix upgrade codec)
+wide_steps=(kafka packages containers matrix legacy upgrade codec)
 all_steps=("${default_steps[@]}" "${wide_steps[@]}")
 usage() { echo "usage: tests/run.sh [--install] [--skip STEP]... [STEP...]; steps: ${all_steps[*]}" >&2; exit 2; }
 contains() { [[ " ${*:2} " == *" $1 "* ]]; } # WORD LIST...
@@ -88,6 +88,12 @@ step_incidents() {
   OTTLA_BIN=${OTTLA_BIN:-${CARGO_TARGET_DIR:-$PWD/target}/debug/ottla} "${OTTLA_CACHE:-$HOME/.cache/ottla}/venv/bin/python" -B -m tests.incidents \
     poison_in_one_partition poison_before_any_commit dead_consumer abandoned_transaction records_too_large wrong_password missing_acl
 }
+step_legacy() {
+  needs go java python
+  command -v micromamba > /dev/null || { echo "SKIPPED: needs micromamba, which installs an old Python"; exit $SKIPPED; }
+  tests/clients/old/install.sh
+  OTTLA_BIN=${OTTLA_BIN:-${CARGO_TARGET_DIR:-$PWD/target}/debug/ottla} "${OTTLA_CACHE:-$HOME/.cache/ottla}/venv/bin/python" -B -m tests.clients.old
+}
 step_upgrade() {
   local previous
   needs python
@@ -146,7 +152,7 @@ run() {
 
 can_mount() { mkdir "$logs/mount" && mount -t tmpfs none "$logs/mount" 2> /dev/null && umount "$logs/mount"; }
 
-if is_chosen benches lints deny manual kafka packages chart containers tier2 routine incidents matrix upgrade; then
+if is_chosen benches lints deny manual kafka packages chart containers tier2 routine incidents matrix legacy upgrade; then
   echo "== install"
   tests/install.sh "${install[@]}"
 fi
@@ -157,7 +163,7 @@ run format
 run clippy
 run tier1
 run benches
-! is_chosen manual kafka packages chart containers tier2 routine incidents matrix upgrade || cargo test --locked --no-run --quiet
+! is_chosen manual kafka packages chart containers tier2 routine incidents matrix legacy upgrade || cargo test --locked --no-run --quiet
 # The static checks compute while the system tests mostly wait, so they run side by side, at a lower priority. They must end before
 # `tier2` starts, which needs Cargo's lock on the build directory.
 (renice -n 15 -p $BASHPID > /dev/null; run docs; run lints; run chart; run deny) > "$logs/static" 2>&1 &
@@ -177,6 +183,7 @@ cat "$logs/beside"
 # Alone, because its clients keep their default timeouts.
 run routine
 run incidents
+run legacy
 run upgrade
 # Last, because it relinks the binary that the other steps run.
 run codec

@@ -42,7 +42,7 @@ def seeds(number: int) -> Step:
 
 
 STEPS = [
-    *map(wide, ["kafka", "packages", "containers", "matrix", "upgrade"]),
+    *map(wide, ["kafka", "packages", "containers", "matrix", "legacy", "upgrade"]),
     module("incidents", "incidents"),
     module("routine-all", "routine"),
     # For the clients without TLS, which have left the full run by then.
