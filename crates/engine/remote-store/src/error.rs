@@ -47,8 +47,8 @@ pub enum RemoteError {
 
 /// Maximum number of characters quoted from a store's error response.
 const REASON_CHARS_MAX: usize = 400;
-/// S3 error codes that come with status 400 although a retry can succeed.
-const TRANSIENT_CODES: [&str; 7] = [
+/// Error codes of S3 and STS that come with status 400 although a retry can succeed.
+const TRANSIENT_CODES: [&str; 9] = [
     "RequestTimeout",
     "ExpiredToken",
     "TokenRefreshRequired",
@@ -56,6 +56,9 @@ const TRANSIENT_CODES: [&str; 7] = [
     "IncompleteBody",
     "SHA256Mismatch",
     "Throttling",
+    // STS returns these two while it cannot fetch the keys of the token's issuer.
+    "InvalidIdentityToken",
+    "IDPCommunicationError",
 ];
 
 impl RemoteError {

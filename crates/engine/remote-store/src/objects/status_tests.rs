@@ -68,6 +68,8 @@ async fn each_status_is_classified_for_reads_writes_deletes_and_lists() {
         (400, "RequestTimeout", ["unavailable"; 4]),
         (400, "ExpiredToken", ["unavailable"; 4]),
         (400, "BadDigest", ["unavailable"; 4]),
+        (400, "InvalidIdentityToken", ["unavailable"; 4]),
+        (400, "IDPCommunicationError", ["unavailable"; 4]),
         (401, "Unauthorized", ["refused"; 4]),
         (403, "AccessDenied", ["refused"; 4]),
         (404, "NoSuchBucket", ["refused"; 4]),
