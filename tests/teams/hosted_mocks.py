@@ -24,6 +24,7 @@ class Settings:
 
 class Hosted(Provider):
     settings: Settings
+    narrows_scope = False
     default_refusal = ""
     """Part of the error of `ottla login` without the scope, parameters and token type."""
     redirect_uri = ""
@@ -51,12 +52,17 @@ class Okta(Hosted):
 
 
 class Entra(Hosted):
-    """Issues a token for Microsoft Graph unless the scope names another API, and has no revocation endpoint."""
+    """Issues a token for Microsoft Graph unless the scope names another API, needs that scope for a refresh too, and has no revocation endpoint."""
 
     issuer_path = "/TENANT/v2.0"
     endpoints = ("authorization", "token", "device_authorization")
     settings = Settings("API_ID", "roles", "openid profile offline_access api://API_ID/kafka", user_claim="oid")
     default_refusal = "the token has audience graph and issuer https://sts.example/TENANT/"
+
+    def redeem(self, form: Json) -> Reply:
+        if (grant := self.grants.get(form.get("refresh_token", ""))) and form.get("scope") != grant["scope"]:
+            return 400, {"error": "invalid_request", "error_description": "AADSTS90009"}
+        return super().redeem(form)
 
     def access_token(self, grant: Json) -> str:
         if "api://API_ID/kafka" not in grant["scope"].split():

@@ -26,6 +26,8 @@ def openssl(*arguments: str, text: bytes = b"") -> bytes:
 
 class Provider(ThreadingHTTPServer):
     daemon_threads = True
+    narrows_scope = True
+    """Whether it grants less than the requested scope, and so refuses a refresh that names all of it."""
     issuer_path = ""
     endpoints: tuple[str, ...] = ("authorization", "token", "device_authorization", "revocation")
 
@@ -95,6 +97,8 @@ class Provider(ThreadingHTTPServer):
         code = form.get("code") or form.get("device_code") or form["refresh_token"]
         if self.grants.get(code, {}).get("user") in self.unavailable_for:
             return 503, {}
+        if is_refresh and "scope" in form and self.narrows_scope:
+            return 400, {"error": "invalid_scope"}
         grant = self.grants.pop(code, None)
         self.reuses += grant is None and is_refresh
         challenge = encode(hashlib.sha256(form.get("code_verifier", "").encode()).digest())

@@ -213,7 +213,15 @@ impl Provider {
     /// The provider is unavailable, or the user's session there has ended.
     pub async fn refresh(&self, refresh: &Secret) -> Result<Tokens, OidcError> {
         let grant = [("grant_type", "refresh_token"), ("refresh_token", &refresh.0)];
-        match self.post("token_endpoint", &grant).await {
+        // Entra ID chooses the token's audience by the scope. A provider that has granted only a part of it may refuse it (RFC 6749, section 6).
+        let scoped = [grant[0], grant[1], ("scope", &self.registration.scope)];
+        let response = match self.post("token_endpoint", &scoped).await {
+            Err(OidcError::Refused { code, .. }) if code == "invalid_scope" || code == "invalid_request" => {
+                self.post("token_endpoint", &grant).await
+            }
+            response => response,
+        };
+        match response {
             // A rate limit must not end a session.
             Err(OidcError::Refused { code, .. }) if code == "slow_down" => Err(OidcError::Unavailable(code)),
             response => self.tokens(&response?, Some(refresh)),
