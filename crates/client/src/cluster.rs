@@ -35,6 +35,8 @@ const PAUSE_MAX: Duration = Duration::from_secs(1);
 const METADATA_MAX_AGE: Duration = Duration::from_secs(5);
 /// Topics that one Metadata request names. A broker limits the memory of a decoded request, to 512 KiB at the least.
 const TOPICS_PER_REQUEST: usize = 2_000;
+/// Requests that are sent together if a broker is too old to take many groups in one.
+pub(crate) const PIPELINED_MAX: usize = 100;
 
 /// A cluster handle that connects on demand and caches metadata. Cheap to share behind an `Arc`.
 #[derive(Debug)]

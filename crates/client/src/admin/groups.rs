@@ -5,6 +5,7 @@ mod describe;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use futures_util::future::join_all;
 use model::ErrorCode;
 use protocol::Str;
 use protocol::messages::delete_groups::{DeletableGroupResult, DeleteGroupsRequest};
@@ -23,6 +24,7 @@ use tokio::time::Instant;
 
 use super::coordinators::AtCoordinators;
 use super::{Answers, Wait, on_all_brokers};
+use crate::cluster::PIPELINED_MAX;
 use crate::cluster::Target;
 use crate::{ClientError, Cluster, CoordinatorKind};
 
@@ -127,18 +129,17 @@ pub async fn offsets_of_all(
         entries: |response| response.groups,
         status: |group| (group.group_id.clone(), group.error_code),
     };
-    let fetched = api.ask(cluster, groups, wait).await;
-    let mut results = Vec::with_capacity(groups.len());
-    for (group, fetched) in groups.iter().zip(fetched) {
-        let mut offsets = match fetched {
-            Ok((_, fetched)) => committed(fetched),
-            Err(ClientError::UnsupportedVersion { .. }) => offsets_before_kafka_3(cluster, group).await,
-            Err(error) => Err(error),
-        };
-        if let Ok(offsets) = &mut offsets {
-            offsets.sort_by(|a, b| (&a.topic, a.partition).cmp(&(&b.topic, b.partition)));
-        }
-        results.push(offsets);
+    let mut results: Vec<_> =
+        api.ask(cluster, groups, wait).await.into_iter().map(|it| committed(it?.1)).collect();
+    let unsupported: Vec<usize> = (0..groups.len())
+        .filter(|at| matches!(results[*at], Err(ClientError::UnsupportedVersion { .. })))
+        .collect();
+    for positions in unsupported.chunks(PIPELINED_MAX) {
+        let fetched = join_all(positions.iter().map(|at| offsets_before_kafka_3(cluster, groups[*at]))).await;
+        positions.iter().zip(fetched).for_each(|(at, offsets)| results[*at] = offsets);
+    }
+    for offsets in results.iter_mut().flatten() {
+        offsets.sort_by(|a, b| (&a.topic, a.partition).cmp(&(&b.topic, b.partition)));
     }
     results
 }

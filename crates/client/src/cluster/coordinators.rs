@@ -2,11 +2,12 @@
 
 use std::collections::HashMap;
 
+use futures_util::future::join_all;
 use model::{BrokerId, ErrorCode};
 use protocol::messages::find_coordinator::FindCoordinatorRequest;
 use tokio::time::Instant;
 
-use super::{Cluster, CoordinatorKind, PAUSE, PAUSE_MAX};
+use super::{Cluster, CoordinatorKind, PAUSE, PAUSE_MAX, PIPELINED_MAX};
 use crate::ClientError;
 
 const KEYS_PER_REQUEST: usize = 2_000;
@@ -78,15 +79,17 @@ impl Cluster {
             Err(error) => return vec![Err(error); keys.len()],
         }
         let mut found = Vec::with_capacity(keys.len());
-        for key in keys {
-            let one =
-                FindCoordinatorRequest { key: (*key).into(), key_type, ..FindCoordinatorRequest::default() };
-            let response = self.send_any(&one).await;
-            found.push(
-                response.and_then(|it| checked(key, it.error_code, it.error_message.as_deref(), it.node_id)),
-            );
+        for keys in keys.chunks(PIPELINED_MAX) {
+            found.extend(join_all(keys.iter().map(|key| self.request_coordinator(key_type, key))).await);
         }
         found
+    }
+
+    async fn request_coordinator(&self, key_type: i8, key: &str) -> Found {
+        let request =
+            FindCoordinatorRequest { key: key.into(), key_type, ..FindCoordinatorRequest::default() };
+        let response = self.send_any(&request).await?;
+        checked(key, response.error_code, response.error_message.as_deref(), response.node_id)
     }
 }
 

@@ -47,12 +47,25 @@ static LIST_GROUPS_ERRORS: Mutex<Vec<ErrorCode>> = Mutex::new(vec![]);
 /// Whether each share group heartbeat named its topics.
 static NAMED_TOPICS: Mutex<Vec<bool>> = Mutex::new(vec![]);
 
+/// Requests about the groups `billing-N` are answered only once this many have arrived.
+const NUMBERED_GROUPS: usize = 50;
+
 async fn serve(mut stream: TcpStream, port: u16) -> Option<()> {
+    let (mut responses, mut numbered) = (Vec::new(), 0);
     loop {
         let mut frame = vec![0; usize::try_from(stream.read_i32().await.ok()?).ok()?];
         stream.read_exact(&mut frame).await.ok()?;
-        stream.write_all(&answer(frame.into(), port)).await.ok()?;
+        numbered += usize::from(String::from_utf8_lossy(&frame).contains("billing-"));
+        responses.extend(answer(frame.into(), port));
+        if numbered.is_multiple_of(NUMBERED_GROUPS) {
+            stream.write_all(&std::mem::take(&mut responses)).await.ok()?;
+        }
     }
+}
+
+/// Returns N for the group `billing-N`, and 7 for `billing`.
+fn offset_of(group: &str) -> i64 {
+    if group == "billing" { 7 } else { group.strip_prefix("billing-").unwrap().parse().unwrap() }
 }
 
 /// Reports one partition for every requested topic, led by the only broker.
@@ -101,14 +114,13 @@ fn answer(frame: Bytes, port: u16) -> Bytes {
             encode_response_of::<MetadataRequest>(&response, api_version, correlation_id)
         }
         ApiKey::FindCoordinator => {
-            assert_eq!(&*read_request_of::<FindCoordinatorRequest>(frame).unwrap().key, "billing");
+            assert!(offset_of(&read_request_of::<FindCoordinatorRequest>(frame).unwrap().key) >= 0);
             let response = FindCoordinatorResponse { node_id: 1, ..FindCoordinatorResponse::default() };
             encode_response_of::<FindCoordinatorRequest>(&response, api_version, correlation_id)
         }
         ApiKey::OffsetFetch => {
-            assert_eq!(&*read_request_of::<OffsetFetchRequest>(frame).unwrap().group_id, "billing");
             let partition = OffsetFetchResponsePartition {
-                committed_offset: 7,
+                committed_offset: offset_of(&read_request_of::<OffsetFetchRequest>(frame).unwrap().group_id),
                 ..OffsetFetchResponsePartition::default()
             };
             let topic = OffsetFetchResponseTopic {
@@ -179,6 +191,16 @@ async fn old_broker_gets_a_request_version_it_supports() {
     assert_eq!(topics::delete(&cluster, &["orders"]).await.unwrap(), [("orders".to_owned(), Ok(()))]);
     let missing = quorum::describe(&cluster).await.unwrap_err();
     assert!(matches!(missing, ClientError::UnsupportedVersion { api: "DescribeQuorum", .. }), "{missing}");
+}
+
+#[tokio::test]
+async fn old_broker_is_asked_about_many_groups_in_one_round_trip() {
+    let cluster = of_one_broker().await;
+    cluster.metadata(Topics::None).await.unwrap();
+    let names: Vec<String> = (0..NUMBERED_GROUPS).map(|number| format!("billing-{number}")).collect();
+    let names: Vec<&str> = names.iter().map(String::as_str).collect();
+    let found = groups::offsets_of_all(&cluster, &names, crate::admin::Wait::ForFailover).await;
+    assert!(found.into_iter().map(|offsets| offsets.unwrap()[0].offset).eq(0..NUMBERED_GROUPS as i64));
 }
 
 #[tokio::test]
