@@ -47,6 +47,7 @@ use network::connection::Reply;
 use network::file_work;
 use node::clock;
 use node::counters::waiting::Operation;
+use node::log_tail::SERVICE_REPLICA_ID;
 use node::responses::entries::{UNKNOWN_PARTITIONS_MAX, truncate_topic_name};
 use protocol::Decoder;
 use protocol::Str;
@@ -75,8 +76,11 @@ const INLINE_PARTITIONS_MAX: usize = 1000;
 /// A consumer without a session has its partitions kept between requests if it lists this many. Checking fewer anew costs little.
 const KEPT_PARTITIONS_MIN: usize = 8;
 
-pub(super) fn handle(context: Context, input: Decoder) -> protocol::wire::Result<Reply> {
+pub(super) fn handle(mut context: Context, input: Decoder) -> protocol::wire::Result<Reply> {
     let request: FetchRequest = context.decode(input)?;
+    if request.replica_id == SERVICE_REPLICA_ID && context.may_on_cluster(acl::Operation::ClusterAction) {
+        context.request.usage = None;
+    }
     if request.unknown_tags.has(tags::COPY) {
         return Ok(copy::handle(context, &request));
     }
@@ -301,8 +305,10 @@ impl Fetch {
         let requested = clamp::limit(request.max_bytes);
         let replica = replica(request);
         let quota_max = match replica {
-            Some(_) => usize::MAX,
-            None => context.node.live.client_quotas.fetch_bytes_max(context.client()),
+            None if context.usage.is_some() => {
+                context.node.live.client_quotas.fetch_bytes_max(context.client())
+            }
+            _ => usize::MAX,
         };
         let max_bytes = requested.min(context.node.settings.fetch_max_bytes).min(quota_max);
         let min_bytes = clamp::limit(request.min_bytes).min(max_bytes);
