@@ -282,6 +282,20 @@ impl Cluster {
         self.call(target, request, CallOptions { version_max, lane: Lane::Quick, timeout }).await
     }
 
+    /// Writes a request in the highest version that both sides support, and returns the future of its response. Unless that fails, the
+    /// broker handles the request before that of any later call. Nothing is retried, and the caller must limit the requests in flight.
+    ///
+    /// # Errors
+    /// See [`Self::send`].
+    pub async fn send_in_order<Q: Request + 'static>(
+        &self,
+        broker: BrokerId,
+        request: &Q,
+    ) -> Result<Pin<Box<dyn Future<Output = Result<Q::Response, ClientError>> + Send>>, ClientError> {
+        let node = self.find_node(broker).await?.ok_or_else(|| self.unlisted(broker))?;
+        Box::pin(node.send_in_order(request)).await.map_err(|error| self.explain(error, &node))
+    }
+
     pub(crate) async fn call<Q: Request>(
         &self,
         target: Target<'_>,

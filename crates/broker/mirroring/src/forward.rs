@@ -10,14 +10,16 @@ use controller::BoxFuture;
 use futures_util::future::join_all;
 use metadata::{MirrorPhase, MirrorTopic};
 use model::{ApiError, BatchHeader, BrokerId, ErrorCode, Offset, Uuid, clamp};
-use node::forwarding::{Forwarded, ProduceForwarder};
+use node::forwarding::{Forwarded, ProduceForwarder, SourceResponse};
 use protocol::Records;
-use protocol::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
+use protocol::messages::produce::{PartitionProduceData, ProduceRequest, ProduceResponse, TopicProduceData};
 use replication::Partition;
+use supervisor::Task;
+use tokio::sync::oneshot;
 use tokio::time::Instant;
 
 use crate::running::{Running, RunningMirrors};
-use crate::source::{REQUEST_TIMEOUT, Source};
+use crate::source::{ForwardingClient, REQUEST_TIMEOUT};
 
 /// Why a cluster leaves its mirrors' sources alone.
 pub(crate) const UNCONFIRMED: &str = "this cluster runs on restored data; if the original is gone for good, run `ottla cluster confirm-original`";
@@ -29,7 +31,10 @@ struct InFlight {
     running: Arc<Running>,
     state: Arc<MirrorTopic>,
     id: (Uuid, i32),
+    /// Empty once it is sent, because the memory budget covers it only until then.
     batch: Bytes,
+    /// The number of offsets that it takes.
+    offset_count: i64,
     /// Its base and end offset, once the source has stored it.
     offsets: Option<(i64, i64)>,
 }
@@ -42,17 +47,21 @@ impl Drop for InFlight {
     }
 }
 
-/// Batches with their positions in the request, by topic in the source.
-type Batches = BTreeMap<(String, Uuid), Vec<(usize, InFlight)>>;
+/// Batches with the senders of their results, by topic in the source.
+type Batches = BTreeMap<(String, Uuid), Vec<(oneshot::Sender<Outcome>, InFlight)>>;
 
 impl ProduceForwarder for RunningMirrors {
-    fn forward(&self, connection: u64, batches: Vec<(Arc<Partition>, Bytes)>) -> BoxFuture<'_, Vec<Outcome>> {
+    fn forward(
+        &self,
+        connection: u64,
+        batches: Vec<(Arc<Partition>, Bytes)>,
+    ) -> BoxFuture<'_, Vec<Result<SourceResponse, ApiError>>> {
         Box::pin(async move {
-            let mut outcomes: Vec<Outcome> =
-                vec![Err(not_sent("the topic is being promoted")); batches.len()];
-            let mut requests: BTreeMap<(Arc<str>, BrokerId), (Arc<Source>, Batches)> = BTreeMap::new();
+            let mut outcomes = Vec::with_capacity(batches.len());
+            let mut requests: BTreeMap<(Arc<str>, BrokerId), (Arc<ForwardingClient>, Batches)> =
+                BTreeMap::new();
             let mut named = BTreeSet::new();
-            for (position, (partition, batch)) in batches.iter().enumerate() {
+            for (partition, batch) in &batches {
                 let routed = async {
                     let mut flight = self.admit(partition, batch)?;
                     // A response has one result per partition.
@@ -64,30 +73,25 @@ impl ProduceForwarder for RunningMirrors {
                     }
                     flight.batch = map_producer_ids(batch, |id| Some(flight.state.producer_ids.apply(id)))
                         .map_err(not_sent)?;
-                    let source = Arc::clone(&flight.running.definition().source);
-                    let (leader, topic_id) =
-                        route(source.forwarding(connection), &flight.state, flight.id.1).await?;
-                    let request = requests
+                    let client = Arc::clone(flight.running.definition().source.forwarding(connection));
+                    let (leader, topic_id) = route(&client.cluster, &flight.state, flight.id.1).await?;
+                    let (_, request) = requests
                         .entry((Arc::clone(&flight.running.name), leader))
-                        .or_insert_with(|| (source, Batches::new()));
+                        .or_insert_with(|| (client, Batches::new()));
+                    let (sender, response) = oneshot::channel();
                     request
-                        .1
                         .entry((flight.state.source_name.clone(), topic_id))
                         .or_default()
-                        .push((position, flight));
-                    Ok(())
+                        .push((sender, flight));
+                    Ok(response)
                 };
-                if let Err(error) = routed.await {
-                    outcomes[position] = Err(error);
-                }
+                outcomes.push(routed.await);
             }
             let mut sent = Vec::new();
-            for ((_, leader), (source, batches)) in requests {
-                sent.push(async move { send(source.forwarding(connection), leader, batches).await });
+            for ((_, leader), (client, batches)) in requests {
+                sent.push(send(client, leader, batches));
             }
-            for (position, outcome) in join_all(sent).await.into_iter().flatten() {
-                outcomes[position] = outcome;
-            }
+            join_all(sent).await;
             outcomes
         })
     }
@@ -96,6 +100,7 @@ impl ProduceForwarder for RunningMirrors {
 impl RunningMirrors {
     fn admit(&self, partition: &Partition, batch: &Bytes) -> Result<InFlight, ApiError> {
         let id = (partition.topic_id(), partition.id().partition);
+        let offset_count = i64::from(BatchHeader::parse(batch).map_err(not_sent)?.last_offset_delta) + 1;
         for running in self.all() {
             // The phase is read under the lock, so that a status which reports the partition as drained counts this batch.
             let mut progress = running.progress.lock();
@@ -125,7 +130,7 @@ impl RunningMirrors {
                 .writes
                 .in_flight += 1;
             drop(progress);
-            return Ok(InFlight { running, state, id, batch: batch.clone(), offsets: None });
+            return Ok(InFlight { running, state, id, batch: batch.clone(), offset_count, offsets: None });
         }
         Err(not_sent("the mirror was deleted"))
     }
@@ -165,39 +170,50 @@ async fn route(client: &Cluster, state: &MirrorTopic, index: i32) -> Result<(Bro
     })
 }
 
-async fn send(client: &Cluster, leader: BrokerId, batches: Batches) -> Vec<(usize, Outcome)> {
-    let data = |(_, it): &(usize, InFlight)| PartitionProduceData {
+/// Returns once the request is written. A task awaits the response, so that a promotion does not depend on the producer's connection.
+async fn send(client: Arc<ForwardingClient>, leader: BrokerId, mut batches: Batches) {
+    let permit = client.reserve(batches.values().map(Vec::len).sum()).await;
+    let request = take_request(&mut batches);
+    match client.cluster.send_in_order(leader, &request).await {
+        Ok(response) => drop(Task::isolated("mirror-forward").spawn(async move {
+            report(&client.cluster, batches, &response.await);
+            drop(permit);
+        })),
+        Err(error) => report(&client.cluster, batches, &Err(error)),
+    }
+}
+
+/// Moves the batches' bytes into a request.
+fn take_request(batches: &mut Batches) -> ProduceRequest {
+    let data = |(_, it): &mut (_, InFlight)| PartitionProduceData {
         index: it.id.1,
-        records: Records::Bytes(it.batch.clone()),
+        records: Records::Bytes(std::mem::take(&mut it.batch)),
         ..Default::default()
     };
-    let topic_data = batches.iter().map(|((name, topic_id), batches)| TopicProduceData {
+    let topic_data = batches.iter_mut().map(|((name, topic_id), batches)| TopicProduceData {
         name: name.as_str().into(),
         topic_id: *topic_id,
-        partition_data: batches.iter().map(data).collect(),
+        partition_data: batches.iter_mut().map(data).collect(),
         ..TopicProduceData::default()
     });
     let timeout_ms = clamp::millis_i32(REQUEST_TIMEOUT / 2);
-    let request = ProduceRequest {
-        acks: -1,
-        timeout_ms,
-        topic_data: topic_data.collect(),
-        ..ProduceRequest::default()
-    };
-    let response = client.send_to(leader, &request).await;
+    ProduceRequest { acks: -1, timeout_ms, topic_data: topic_data.collect(), ..ProduceRequest::default() }
+}
+
+/// Passes each batch's result to its producer.
+fn report(client: &Cluster, batches: Batches, response: &Result<ProduceResponse, ClientError>) {
     let mut results = BTreeMap::new();
     for topic in response.iter().flat_map(|response| &response.responses) {
         results.extend(
             topic.partition_responses.iter().map(|it| ((&*topic.name, topic.topic_id, it.index), it)),
         );
     }
-    let mut outcomes = Vec::new();
     for ((name, topic_id), batches) in batches {
-        for (position, mut flight) in batches {
+        for (sender, mut flight) in batches {
             let index = flight.id.1;
             let result =
                 results.get(&(&*name, Uuid::ZERO, index)).or_else(|| results.get(&("", topic_id, index)));
-            let stored = match (&response, result) {
+            let stored = match (response, result) {
                 (Err(error), _) => Err(error.clone()),
                 (Ok(_), None) => Err(ClientError::Invalid("the response lacks the partition".to_owned())),
                 (Ok(_), Some(it)) => {
@@ -208,16 +224,16 @@ async fn send(client: &Cluster, leader: BrokerId, batches: Batches) -> Vec<(usiz
                         })
                 }
             };
-            if let (Ok(stored), Ok(header)) = (&stored, BatchHeader::parse(&flight.batch)) {
+            if let Ok(stored) = &stored {
                 let base = stored.base_offset.0;
-                flight.offsets = Some((base, base.saturating_add(i64::from(header.last_offset_delta) + 1)));
+                flight.offsets = Some((base, base.saturating_add(flight.offset_count)));
             } else {
                 client.forget_topic(&name);
             }
-            outcomes.push((position, stored.map_err(|error| for_producer(&error))));
+            // The producer may have disconnected.
+            drop(sender.send(stored.map_err(|error| for_producer(&error))));
         }
     }
-    outcomes
 }
 
 /// Passes on the source's verdict on the batch. An error that concerns the route becomes one that every producer retries.

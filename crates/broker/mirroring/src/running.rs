@@ -315,7 +315,10 @@ fn define(
     old: Option<Arc<Definition>>,
 ) -> Arc<Definition> {
     let connection: Connection = image.mirror_value(MirrorKey::Connection(name)).unwrap_or_default();
-    let source = match old.filter(|old| old.source.connection == connection) {
+    let source = match old {
+        Some(old) if old.source.connection != connection => {
+            Arc::new(Source::new(name, connection, &mirror.source_cluster_id).replacing(&old.source))
+        }
         Some(old) if old.mirror == *mirror => return old,
         Some(old) => Arc::clone(&old.source),
         None => Arc::new(Source::new(name, connection, &mirror.source_cluster_id)),

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::ops::Range;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use client::admin::Wait;
@@ -12,11 +12,14 @@ use client::copy::{Chunk, CopyReader, Key, Position, map_producer_ids};
 use client::{ClientError, ClientOptions, Cluster, FetchedEpochs, Metadata, Topic, Topics};
 use metadata::MirrorTopic;
 use network::peer::PeerSecurity;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 /// After this long without a response, the source counts as unreachable.
 pub(crate) const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 /// A broker answers a connection's produce requests one after the other, so producers are spread over this many.
 const FORWARDING_CLIENTS: usize = 8;
+/// Batches that await their responses on one of those clients. Nothing else limits producers that use `acks=0`, or that reconnect.
+const FORWARDED_BATCHES_MAX: usize = 1_024;
 
 /// Each task has its own client, so that none waits behind another's request.
 #[derive(Debug)]
@@ -28,7 +31,25 @@ pub(crate) struct Source {
     pub(crate) groups: Cluster,
     pub(crate) admin: Cluster,
     probing: Arc<Cluster>,
-    forwarding: [Cluster; FORWARDING_CLIENTS],
+    forwarding: [Arc<ForwardingClient>; FORWARDING_CLIENTS],
+}
+
+#[derive(Debug)]
+pub(crate) struct ForwardingClient {
+    pub(crate) cluster: Cluster,
+    window: Arc<Semaphore>,
+    /// The window of the client that this one has replaced, whose requests must not be overtaken.
+    earlier_window: OnceLock<Arc<Semaphore>>,
+}
+
+impl ForwardingClient {
+    /// Waits until a request with this many batches may be in flight.
+    pub(crate) async fn reserve(&self, batches: usize) -> Option<OwnedSemaphorePermit> {
+        if let Some(earlier) = self.earlier_window.get() {
+            drop(earlier.acquire_many(FORWARDED_BATCHES_MAX as u32).await);
+        }
+        Arc::clone(&self.window).acquire_many_owned(batches.min(FORWARDED_BATCHES_MAX) as u32).await.ok()
+    }
 }
 
 impl Source {
@@ -50,13 +71,27 @@ impl Source {
             groups: client(),
             admin: client(),
             probing: Arc::new(client()),
-            forwarding: std::array::from_fn(|_| client()),
+            forwarding: std::array::from_fn(|_| {
+                Arc::new(ForwardingClient {
+                    cluster: client(),
+                    window: Arc::new(Semaphore::new(FORWARDED_BATCHES_MAX)),
+                    earlier_window: OnceLock::new(),
+                })
+            }),
             connection,
         }
     }
 
+    /// Makes forwarded batches wait for those in flight on the connections that these replace.
+    pub(crate) fn replacing(self, old: &Self) -> Self {
+        for (new, old) in self.forwarding.iter().zip(&old.forwarding) {
+            new.earlier_window.get_or_init(|| Arc::clone(&old.window));
+        }
+        self
+    }
+
     /// Returns the client that forwards the batches of a producer's connection.
-    pub(crate) fn forwarding(&self, connection: u64) -> &Cluster {
+    pub(crate) fn forwarding(&self, connection: u64) -> &Arc<ForwardingClient> {
         &self.forwarding[(connection % FORWARDING_CLIENTS as u64) as usize]
     }
 
@@ -143,4 +178,16 @@ pub(crate) async fn ends<'a>(
     let listed = offsets::list_with(client, &wanted, Wait::AtMost(REQUEST_TIMEOUT)).await;
     let keys = wanted.into_iter().map(|wanted| (wanted.topic.into(), wanted.partition));
     keys.zip(listed.into_iter().map(|found| found.map(|found| found.offset))).collect()
+}
+
+#[test]
+fn forwarding_waits_for_room_and_for_replaced_connections() {
+    use futures_util::FutureExt as _;
+    let source = || Source::new("main", Connection::default(), "");
+    let reserve = |source: &Source, batches| source.forwarding(0).reserve(batches).now_or_never();
+    let old = source();
+    let (in_flight, new) = (reserve(&old, 1), source().replacing(&old));
+    assert!(reserve(&old, 1).is_some() && reserve(&old, usize::MAX).is_none() && reserve(&new, 1).is_none());
+    drop(in_flight);
+    assert!(reserve(&new, usize::MAX).is_some());
 }

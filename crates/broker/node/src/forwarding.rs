@@ -7,6 +7,7 @@ use bytes::Bytes;
 use controller::BoxFuture;
 use model::{ApiError, Offset};
 use replication::Partition;
+use tokio::sync::oneshot;
 
 /// Where the source has stored a batch.
 #[derive(Clone, Copy, Debug)]
@@ -16,12 +17,15 @@ pub struct Forwarded {
     pub log_append_time_ms: i64,
 }
 
+/// The source's response to a batch that was sent. It need not be awaited.
+pub type SourceResponse = oneshot::Receiver<Result<Forwarded, ApiError>>;
+
 pub trait ProduceForwarder: Debug + Send + Sync {
     /// Sends one valid batch for each of these partitions, which this broker leads, and returns their results in the same order.
-    /// `connection` identifies the producer's connection.
+    /// It does not wait for the responses. Successive calls for the same producer's `connection` reach the source in order.
     fn forward(
         &self,
         connection: u64,
         batches: Vec<(Arc<Partition>, Bytes)>,
-    ) -> BoxFuture<'_, Vec<Result<Forwarded, ApiError>>>;
+    ) -> BoxFuture<'_, Vec<Result<SourceResponse, ApiError>>>;
 }

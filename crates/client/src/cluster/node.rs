@@ -3,16 +3,18 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use futures_util::future::BoxFuture;
 use model::ErrorCode;
 use parking_lot::Mutex;
-use protocol::FeatureLevel;
+use protocol::header::{decode_response, encode_request};
 use protocol::messages::api_versions::{ApiVersion, ApiVersionsRequest, ApiVersionsResponse};
 use protocol::schema_registry::{SCHEMA_REGISTRY_API_KEY, Support};
+use protocol::{FeatureLevel, Request};
 use tokio::sync::OnceCell;
 use transport::peer::{PeerClient, PeerError, PeerOptions};
 
 use super::CallOptions;
-use super::erased_request::ErasedRequest;
+use super::erased_request::{ErasedRequest, PendingRequest};
 use crate::ClientError;
 use crate::ClientOptions;
 use crate::metadata::cut_off_query;
@@ -147,9 +149,7 @@ impl Node {
         erased_request: &mut dyn ErasedRequest,
     ) -> Result<(), ClientError> {
         let api = erased_request.api();
-        let versions = self.versions().await?;
-        let theirs = versions.api_keys.iter().find(|known| known.api_key == api.key);
-        let mut theirs = theirs.map(|api| (api.min_version, api.max_version));
+        let mut theirs = self.versions_of(api.key).await?;
         if let Some(level) = FeatureLevel::of_api(api.key) {
             if !self.private_apis.lock().contains(&api.key) {
                 Box::pin(self.check_private_api((api.key, api.name), level)).await?;
@@ -172,6 +172,33 @@ impl Node {
             }
         }
         Err(ClientError::UnsupportedVersion { api: api.name, address: self.address().to_owned(), theirs })
+    }
+
+    /// See [`Cluster::send_in_order`](super::Cluster::send_in_order).
+    pub(super) async fn send_in_order<Q: Request + 'static>(
+        &self,
+        request: &Q,
+    ) -> Result<BoxFuture<'static, Result<Q::Response, ClientError>>, ClientError> {
+        let (api, address) = (PendingRequest::new(request).api(), self.address().to_owned());
+        let theirs = self.versions_of(api.key).await?;
+        let Some((_, max)) = theirs.filter(|(min, max)| *min <= api.version_max && *max >= api.version_min)
+        else {
+            return Err(ClientError::UnsupportedVersion { api: api.name, address, theirs });
+        };
+        let version = max.min(api.version_max);
+        let failed = move |error: PeerError| ClientError::from_peer_error(error, &address);
+        let encode =
+            |correlation_id, client_id: &str| encode_request(request, version, correlation_id, client_id);
+        let frame = self.quick.send_in_order(&encode).await.map_err(&failed)?;
+        Ok(Box::pin(async move {
+            frame.await.and_then(|frame| Ok(decode_response::<Q>(frame, version)?)).map_err(failed)
+        }))
+    }
+
+    /// Returns the lowest and the highest version that the broker has of an API.
+    async fn versions_of(&self, key: i16) -> Result<Option<(i16, i16)>, ClientError> {
+        let api = self.versions().await?.api_keys.iter().find(|known| known.api_key == key);
+        Ok(api.map(|api| (api.min_version, api.max_version)))
     }
 }
 

@@ -22,6 +22,7 @@ mod appender;
 mod commit;
 mod copies;
 mod errors;
+mod forwarded;
 mod mirrored;
 mod ordering;
 mod schemas;

@@ -1,8 +1,8 @@
 //! A client for one node. It connects on demand and reconnects after a failure.
 
-use std::pin::Pin;
-use std::sync::Arc;
+use std::pin::{Pin, pin};
 use std::sync::atomic::{AtomicI32, AtomicUsize, Ordering};
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -35,6 +35,8 @@ pub struct PeerClient {
     options: PeerOptions,
     address: String,
     state: Mutex<State>,
+    /// The last connection that was replaced. It may still have requests in flight.
+    retired: Mutex<Weak<Connection>>,
     /// Held while connecting, so that only one connection is opened.
     connecting: Semaphore,
     waiting: AtomicUsize,
@@ -66,6 +68,7 @@ impl PeerClient {
             address: host_and_port(&options.host, options.port),
             options,
             state: Mutex::default(),
+            retired: Mutex::default(),
             connecting: Semaphore::new(1),
             waiting: AtomicUsize::new(0),
             correlation_id: AtomicI32::new(0),
@@ -161,33 +164,47 @@ impl PeerClient {
         }
         let correlation_id = self.correlation_id.fetch_add(1, Ordering::Relaxed) & i32::MAX;
         let frame = encode(correlation_id, &self.options.client_id)?;
-        let connection = match timeout_at(deadline, self.connection()).await {
-            Ok(connection) => connection?,
-            Err(_) => return Err(self.unreachable(TIMED_OUT.to_owned())),
-        };
+        let connection = self.connection_by(deadline).await?;
         let timeouts = ResponseTimeouts { deadline, silence: timeout };
         if let Some(traffic) = &self.options.traffic {
             traffic.sent(frame.len());
         }
-        let exchange = connection.exchange(correlation_id, frame, timeouts);
-        tokio::pin!(exchange);
-        let answered = loop {
-            let deadline = connection.deadline(timeouts);
-            match timeout_at(deadline, exchange.as_mut()).await {
-                Ok(answered) => break answered,
-                Err(_) if connection.deadline(timeouts) > deadline => {}
-                Err(_) => {
-                    connection.close("a request timed out");
-                    return Err(PeerError::TimedOut { address: self.address.clone(), timeout });
-                }
-            }
-        };
-        let frame =
-            answered.map_err(|reason| PeerError::Disconnected { address: self.address.clone(), reason })?;
+        let exchange =
+            async { connection.receive(connection.send(correlation_id, frame, timeouts).await?).await };
+        let frame = within(timeouts, &connection, &self.address, pin!(exchange)).await?;
         if let Some(traffic) = &self.options.traffic {
             traffic.received(FRAME_SIZE_LEN + frame.len());
         }
         Ok(frame)
+    }
+
+    /// Writes a request, and returns the future of its response. Unless that fails, the node handles the request before that of any later
+    /// call. The caller must limit and count the requests in flight.
+    ///
+    /// # Errors
+    /// The node is unreachable, or the request cannot be encoded or written.
+    pub async fn send_in_order(&self, encode: &Encode<'_>) -> Result<ResponseFuture<'static>, PeerError> {
+        let (address, silence) = (self.address.clone(), self.options.request_timeout);
+        let from_now = || ResponseTimeouts { deadline: Instant::now() + silence, silence };
+        let correlation_id = self.correlation_id.fetch_add(1, Ordering::Relaxed) & i32::MAX;
+        let frame = encode(correlation_id, &self.options.client_id)?;
+        let connection = self.connection_by(from_now().deadline).await?;
+        let retired = self.retired.lock().upgrade().filter(|retired| !Arc::ptr_eq(retired, &connection));
+        if let Some(retired) = retired {
+            // It closes after its last response.
+            let drained = async {
+                retired.until_closed().await;
+                Ok(())
+            };
+            within(from_now(), &retired, &address, pin!(drained)).await?;
+        }
+        let timeouts = from_now();
+        let answered =
+            within(timeouts, &connection, &address, pin!(connection.send(correlation_id, frame, timeouts)))
+                .await?;
+        Ok(Box::pin(async move {
+            within(timeouts, &connection, &address, pin!(connection.receive(answered))).await
+        }))
     }
 
     /// Closes a connection that has reached the wrong node, so that the next request resolves the name again. A connection
@@ -214,10 +231,13 @@ impl PeerClient {
     /// Returns the current connection if it is usable, or the last error during a backoff.
     fn current(&self) -> Result<Option<Arc<Connection>>, PeerError> {
         let mut state = self.state.lock();
-        state.connection.take_if(|connection| {
+        let replaced = state.connection.take_if(|connection| {
             connection.close_if_abandoned();
             connection.is_closed() || connection.retires()
         });
+        if let Some(retired) = replaced.filter(|connection| !connection.is_closed()) {
+            *self.retired.lock() = Arc::downgrade(&retired);
+        }
         if let Some(connection) = &state.connection {
             return Ok(Some(Arc::clone(connection)));
         }
@@ -234,6 +254,10 @@ impl PeerClient {
             Ok(opened) => opened.map_err(|error| error.to_string()),
             Err(_) => Err(TIMED_OUT.to_owned()),
         }
+    }
+
+    async fn connection_by(&self, deadline: Instant) -> Result<Arc<Connection>, PeerError> {
+        timeout_at(deadline, self.connection()).await.map_err(|_| self.unreachable(TIMED_OUT.to_owned()))?
     }
 
     async fn connection(&self) -> Result<Arc<Connection>, PeerError> {
@@ -256,6 +280,28 @@ impl PeerClient {
                 state.failures = state.failures.saturating_add(1);
                 state.backoff = Some((Instant::now() + backoff, reason.clone()));
                 Err(self.unreachable(reason))
+            }
+        }
+    }
+}
+
+/// Runs `work` on a connection, which is closed if it stays silent beyond the timeouts.
+async fn within<T>(
+    timeouts: ResponseTimeouts,
+    connection: &Connection,
+    address: &str,
+    mut work: Pin<&mut impl Future<Output = Result<T, String>>>,
+) -> Result<T, PeerError> {
+    loop {
+        let deadline = connection.deadline(timeouts);
+        match timeout_at(deadline, work.as_mut()).await {
+            Ok(done) => {
+                return done.map_err(|reason| PeerError::Disconnected { address: address.to_owned(), reason });
+            }
+            Err(_) if connection.deadline(timeouts) > deadline => {}
+            Err(_) => {
+                connection.close("a request timed out");
+                return Err(PeerError::TimedOut { address: address.to_owned(), timeout: timeouts.silence });
             }
         }
     }

@@ -170,14 +170,17 @@ impl Connection {
         self.closed.cancel();
     }
 
-    /// Sends a frame and returns the response with this correlation id. The error is the reason the
-    /// connection closed.
-    pub(super) async fn exchange(
+    pub(super) async fn until_closed(&self) {
+        self.closed.cancelled().await;
+    }
+
+    /// Writes a frame, and returns the argument for [`Self::receive`]. The error is the reason the connection closed.
+    pub(super) async fn send(
         &self,
         correlation_id: i32,
         frame: Bytes,
         timeouts: ResponseTimeouts,
-    ) -> Result<Bytes, String> {
+    ) -> Result<oneshot::Receiver<Bytes>, String> {
         let oldest = self.waiting.lock().requests.front().map(|sent| sent.timeouts);
         let is_stuck = oldest.is_some_and(|timeouts| self.deadline(timeouts) < Instant::now());
         if is_stuck {
@@ -185,6 +188,11 @@ impl Connection {
         }
         let (answer, answered) = oneshot::channel();
         self.write(&frame, Some(Sent { correlation_id, answer, at: Instant::now(), timeouts })).await?;
+        Ok(answered)
+    }
+
+    /// Waits for a response. The error is the reason the connection closed.
+    pub(super) async fn receive(&self, answered: oneshot::Receiver<Bytes>) -> Result<Bytes, String> {
         answered.await.map_err(|_| self.waiting.lock().closed.clone().unwrap_or_default())
     }
 

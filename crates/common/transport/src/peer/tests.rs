@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicBool, AtomicI32, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
-use protocol::header::{begin_response, encode_response_of, end_frame};
+use protocol::header::{begin_response, decode_response, encode_request, encode_response_of, end_frame};
 use protocol::messages::api_versions::{ApiVersionsRequest, ApiVersionsResponse};
 use protocol::messages::heartbeat::{HeartbeatRequest, HeartbeatResponse};
 use protocol::{ApiKey, Decoder, Message as _, RequestHeader, RequestPrefix};
@@ -198,4 +198,40 @@ async fn node_that_ignores_tickets_is_used_only_while_none_is_required() {
     let error = client.send(VERSION, &ask(2)).await.unwrap_err();
     assert!(error.to_string().contains("did not accept your address"), "{error}");
     assert_eq!(introducer.valid_tickets.load(Ordering::Relaxed), 0);
+}
+
+#[tokio::test]
+async fn requests_in_order_are_written_before_any_response_is_awaited() {
+    let (port, _node) = node().await;
+    let (client, mut responses) = (client(port), Vec::new());
+    for number in [1, 2, SILENT] {
+        let encode = |id, client_id: &str| encode_request(&ask(number), VERSION, id, client_id);
+        responses.push(client.send_in_order(&encode).await.unwrap());
+    }
+    let unanswered = responses.pop().unwrap();
+    for number in [2, 1] {
+        let frame = responses.pop().unwrap().await.unwrap();
+        assert_eq!(decode_response::<HeartbeatRequest>(frame, VERSION).unwrap().throttle_time_ms, number);
+    }
+    drop(client);
+    assert!(matches!(unanswered.await, Err(PeerError::Disconnected { .. })));
+}
+
+#[tokio::test]
+async fn a_request_in_order_does_not_overtake_those_of_a_retired_connection() {
+    let (port, _node) = node().await;
+    let introducer = Arc::new(FakeIntroducer::default());
+    let mut options = PeerOptions::new("127.0.0.1", port, "test");
+    options.request_timeout = Duration::from_secs(600);
+    options.security.introducer = Some(introducer);
+    let client = PeerClient::new(options);
+    let encode = |id, client_id: &str| encode_request(&ask(SILENT), VERSION, id, client_id);
+    let _unanswered = client.send_in_order(&encode).await.unwrap();
+    // A connection whose ticket was not accepted retires within this time.
+    tokio::time::pause();
+    tokio::time::advance(Duration::from_secs(60)).await;
+    tokio::time::resume();
+    client.send(VERSION, &ask(1)).await.unwrap();
+    tokio::time::pause();
+    assert!(matches!(client.send_in_order(&encode).await, Err(PeerError::TimedOut { .. })));
 }

@@ -77,7 +77,12 @@ pub(super) async fn append_all(
             }
             if let Some(records) = uncommitted {
                 pending.reserve(requested.partition_data.len() - partition_position);
-                pending.push(Pending { topic_position: responses.len(), partition_position, records });
+                pending.push(Pending {
+                    topic_position: responses.len(),
+                    partition_position,
+                    records,
+                    unanswered: None,
+                });
             }
             partition_responses.push(response);
         }

@@ -1,4 +1,4 @@
-//! Stage 2 of a produce request with `acks=all`: waits until the appended records are committed.
+//! Stage 2 of a produce request with `acks=all`, or with forwarded batches: waits until the records are committed.
 
 use std::sync::Arc;
 
@@ -12,6 +12,7 @@ use tokio::time::Instant;
 
 use super::appender::Condition;
 use super::errors::{failed, fill_endpoints};
+use super::forwarded::{Entry, Unanswered};
 use super::ordering::topic_key;
 use crate::Context;
 
@@ -32,6 +33,8 @@ pub(super) struct Pending {
     pub(super) topic_position: usize,
     pub(super) partition_position: usize,
     pub(super) records: Uncommitted,
+    /// Set if a mirror's source has yet to say where `records` end.
+    pub(super) unanswered: Option<Box<Unanswered>>,
 }
 
 /// Waits for all pending records, and responds. A partition whose records are not committed by `deadline` gets an error.
@@ -42,8 +45,22 @@ pub(super) async fn wait(
     deadline: Instant,
 ) -> Option<Response> {
     let _wait = context.node.metrics.waiting.begin(Operation::Produce);
-    for Pending { topic_position, partition_position, records } in pending {
-        let Uncommitted { partition, leader_epoch, end, batch, condition } = records;
+    for Pending { topic_position, partition_position, records, unanswered } in pending {
+        let Uncommitted { partition, leader_epoch, mut end, batch, condition } = records;
+        if let Some(sent) = unanswered {
+            let Some(topic) = response.responses.get_mut(topic_position) else { continue };
+            let mut entry = Entry {
+                context: &context,
+                partition: &partition,
+                header: sent.header,
+                topic,
+                position: partition_position,
+            };
+            let Some(stored_end) = entry.receive(sent.response).await.filter(|_| sent.awaits_copy) else {
+                continue;
+            };
+            end = stored_end;
+        }
         let waited = match condition {
             Condition::None => partition.wait_while_leading((leader_epoch, end), deadline).await,
             Condition::Copied => {

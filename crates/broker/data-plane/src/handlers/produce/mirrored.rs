@@ -1,6 +1,7 @@
 //! Batches for a topic that a mirror has made read-only. They are refused, unless the topic forwards them to the mirror's source.
 //!
-//! Stage 1 waits for the source's response, so that a connection's batches reach the source in order.
+//! Stage 1 sends them, so that a connection's batches reach the source in order. Stage 2 waits for the source's response (`forwarded.rs`),
+//! and then for the copy.
 
 use std::sync::Arc;
 
@@ -14,7 +15,8 @@ use replication::Partition;
 
 use super::appender::{Appender, Condition};
 use super::commit::{Pending, Uncommitted};
-use super::errors::{failed, not_appended};
+use super::errors::not_appended;
+use super::forwarded::{Entry, Unanswered, refused};
 use super::{copies, ordering};
 use crate::Context;
 
@@ -24,6 +26,8 @@ pub(super) struct Forward {
     partition: Arc<Partition>,
     leader_epoch: LeaderEpoch,
     is_awaited: bool,
+    /// The source may not know its idempotent producer, and would then accept the next batch even if it refuses this one.
+    is_of_new_producer: bool,
 }
 
 /// Decides whether a batch is forwarded. The caller must still validate it.
@@ -59,15 +63,26 @@ pub(super) fn admit(
         return Err(refused(data.index, ApiError::new(ErrorCode::PolicyViolation, message)));
     }
     let (_, leader_epoch) = partition.leader();
-    partition.offsets(leader_epoch, now).map_err(|error| not_appended(partition, data.index, &error, now))?;
+    let producer = header.filter(BatchHeader::has_producer_id).map(|header| header.producer_id);
+    let is_of_new_producer = partition
+        .with_log(leader_epoch, now, |log, _| {
+            Ok(producer.is_some_and(|id| !log.producer_state().contains(id)))
+        })
+        .map_err(|error| not_appended(partition, data.index, &error, now))?;
     if header.is_some_and(|header| ordering::follows_postponed(appender, data.index, &header)) {
         let (code, message) = ordering::RETRY_IN_ORDER;
         return Err(refused(data.index, ApiError::new(code, message)));
     }
-    Ok(Forward { batch, partition: Arc::clone(partition), leader_epoch, is_awaited: appender.is_awaited })
+    Ok(Forward {
+        batch,
+        partition: Arc::clone(partition),
+        leader_epoch,
+        is_awaited: appender.is_awaited,
+        is_of_new_producer,
+    })
 }
 
-/// Sends the batches, and stores the results at their positions in `responses`. Returns those whose copies must be awaited.
+/// Sends the batches, and stores the results at their positions in `responses`. Returns those that stage 2 must wait for.
 pub(super) async fn forward_all(
     context: &Context,
     forwards: Vec<((usize, usize), Forward)>,
@@ -77,37 +92,29 @@ pub(super) async fn forward_all(
     let results = context.service.forwarder.forward(context.connection, batches).await;
     let mut pending = Vec::new();
     for (((topic_position, partition_position), forward), result) in forwards.into_iter().zip(results) {
-        let Forward { batch, partition, leader_epoch, is_awaited } = forward;
+        let Forward { batch, partition, leader_epoch, is_awaited, is_of_new_producer } = forward;
         let (Ok(header), Some(topic)) = (BatchHeader::parse(&batch), responses.get_mut(topic_position))
         else {
             continue;
         };
-        let (index, batch) = (partition.id().partition, Some(header).filter(BatchHeader::has_producer_id));
-        if let Some(batch) = &batch {
-            let key = (ordering::topic_key(&topic.name, topic.topic_id), index);
-            let code = result.as_ref().err().map_or(ErrorCode::None, |error| error.code);
-            context.service.postponed.record(key, batch, code, clock::monotonic());
-        }
-        let Some(response) = topic.partition_responses.get_mut(partition_position) else { continue };
-        match result {
-            Ok(stored) => {
-                (response.base_offset, response.log_append_time_ms) =
-                    (stored.base_offset.0, stored.log_append_time_ms);
-                let end =
-                    Offset(stored.base_offset.0.saturating_add(i64::from(header.last_offset_delta) + 1));
-                let records =
-                    Uncommitted { partition, leader_epoch, end, batch, condition: Condition::Copied };
-                pending.extend(is_awaited.then_some(Pending { topic_position, partition_position, records }));
+        let mut entry = Entry { context, partition: &partition, header, topic, position: partition_position };
+        let (end, unanswered) = match result {
+            Ok(response) if !is_of_new_producer => {
+                entry.record(ErrorCode::None);
+                (Offset::NONE, Some(Box::new(Unanswered { header, response, awaits_copy: is_awaited })))
             }
+            Ok(response) => match entry.receive(response).await.inspect(|_| entry.record(ErrorCode::None)) {
+                Some(end) if is_awaited => (end, None),
+                _ => continue,
+            },
             Err(error) => {
-                partition.counters.failed_produce_requests.add(1);
-                *response = refused(index, error);
+                entry.fail(error);
+                continue;
             }
-        }
+        };
+        let batch = Some(header).filter(BatchHeader::has_producer_id);
+        let records = Uncommitted { partition, leader_epoch, end, batch, condition: Condition::Copied };
+        pending.push(Pending { topic_position, partition_position, records, unanswered });
     }
     pending
-}
-
-fn refused(index: i32, error: ApiError) -> PartitionProduceResponse {
-    PartitionProduceResponse { error_message: error.message.map(Into::into), ..failed(index, error.code) }
 }
