@@ -8,6 +8,7 @@
 mod batches;
 mod compare;
 mod cursor;
+mod plan;
 mod reader;
 mod session;
 mod settings;

@@ -4,7 +4,7 @@
 //! ```text
 //! admin, Producer, Reader, RangeReader, GroupConsumer, ShareConsumer
 //!         │ requests
-//! Cluster: leaders, coordinators, version negotiation ──▶ transport's PeerClient, two per broker
+//! Cluster: leaders, coordinators, version negotiation ──▶ transport's PeerClient, two or more per broker
 //! ```
 //!
 //! Connections open on demand and nothing runs at startup, so linking this crate costs nothing until it is

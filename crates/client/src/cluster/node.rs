@@ -1,6 +1,7 @@
 //! One broker's connections and version negotiation.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
@@ -30,17 +31,20 @@ const SETUP_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Selects a connection. A broker answers a connection's requests in order, so requests that may block use a
 /// separate one.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Lane {
     Quick,
     /// Fetches and group joins.
     Waiting,
+    /// One of the further connections on which a copy fetches backlogs.
+    Backlog(usize),
 }
 
 #[derive(Debug)]
 pub(super) struct Node {
     quick: PeerClient,
     waiting: PeerClient,
+    backlog: Mutex<BTreeMap<usize, Arc<PeerClient>>>,
     versions: OnceCell<ApiVersionsResponse>,
     /// The private APIs that the broker has said that it serves. A refusal is not kept, because an upgrade ends it.
     private_apis: Mutex<BTreeSet<i16>>,
@@ -60,6 +64,7 @@ impl Node {
         Self {
             quick: PeerClient::new(options.clone()),
             waiting: PeerClient::new(options),
+            backlog: Mutex::default(),
             versions: OnceCell::new(),
             private_apis: Mutex::default(),
         }
@@ -157,7 +162,16 @@ impl Node {
             theirs = Some((api.version_min, api.version_max));
         }
         let (min, max) = theirs.unwrap_or((0, -1));
-        let client = if call_options.lane == Lane::Quick { &self.quick } else { &self.waiting };
+        let backlog;
+        let client = match call_options.lane {
+            Lane::Quick => &self.quick,
+            Lane::Waiting => &self.waiting,
+            Lane::Backlog(number) => {
+                let new = || Arc::new(PeerClient::new(self.waiting.options().clone()));
+                backlog = Arc::clone(self.backlog.lock().entry(number).or_insert_with(new));
+                &*backlog
+            }
+        };
         for version in
             (min.max(api.version_min)..=max.min(api.version_max).min(call_options.version_max)).rev()
         {

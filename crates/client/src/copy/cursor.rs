@@ -22,6 +22,8 @@ const BACKOFF_MAX: Duration = Duration::from_secs(1);
 const MISSING_MIN: Duration = Duration::from_secs(3);
 /// For this long, a leader that is older than the copied records counts as outdated metadata, and not as a divergence.
 const OUTDATED_MAX: Duration = Duration::from_secs(60);
+/// A partition has a backlog once this many responses in a row have left it behind. One may just have been full of other partitions.
+const SHORT_FETCHES_MAX: u32 = 2;
 
 /// Where to read a partition.
 #[derive(Clone, Debug)]
@@ -89,6 +91,13 @@ pub(super) struct Cursor {
     failing_since: Option<Instant>,
     missing_since: Option<Instant>,
     empty_fetches: u32,
+    /// Responses in a row that have not reached the high watermark.
+    short_fetches: u32,
+    /// When it last received a part of its present backlog.
+    pub(super) served_at: Option<Instant>,
+    /// The size of the largest batch in the last response that had any.
+    pub(super) batch_bytes: usize,
+    pub(super) is_in_flight: bool,
 }
 
 impl Cursor {
@@ -104,10 +113,25 @@ impl Cursor {
             failing_since: None,
             missing_since: None,
             empty_fetches: 0,
+            // The first response decides.
+            short_fetches: SHORT_FETCHES_MAX - 1,
+            served_at: None,
+            batch_bytes: 0,
+            is_in_flight: false,
         }
     }
 
-    pub(super) fn asked(&self, leader_epoch: i32) -> Asked {
+    /// Returns the number of offsets that are left to read, once a response has shown it.
+    pub(super) fn lag(&self) -> Option<i64> {
+        self.bounds.map(|(_, high_watermark)| high_watermark.saturating_sub(self.position.offset))
+    }
+
+    pub(super) fn has_backlog(&self) -> bool {
+        self.short_fetches >= SHORT_FETCHES_MAX && self.bounds.is_some()
+    }
+
+    pub(super) fn asked(&self) -> Asked {
+        let leader_epoch = if let Need::Fetch { leader_epoch, .. } = self.need { leader_epoch } else { -1 };
         let Position { topic_id, offset, epochs, .. } = &self.position;
         Asked {
             serial: self.serial,
@@ -209,12 +233,16 @@ impl Cursor {
             let invalid =
                 |error| CopyError::Permanent(ClientError::Invalid(format!("{}-{}: {error}", key.0, key.1)));
             let (header, batch) = batch.map_err(invalid)?;
+            self.batch_bytes = if length == 0 { batch.len() } else { self.batch_bytes.max(batch.len()) };
             length += batch.len();
             if header.next_offset().0 <= from {
                 skipped = length;
             } else {
                 next = header.next_offset().0;
             }
+        }
+        if next > from && self.has_backlog() {
+            self.served_at = Some(now);
         }
         self.position.epochs.extend(&bytes, from..next);
         self.bounds = Some((data.log_start_offset, data.high_watermark));
@@ -239,9 +267,10 @@ impl Cursor {
             self.caught_up_at = Some(at);
         }
         if offset >= high_watermark {
-            self.caught_up_at = Some(sent_at);
+            (self.caught_up_at, self.short_fetches, self.served_at) = (Some(sent_at), 0, None);
             return;
         }
+        self.short_fetches = self.short_fetches.saturating_add(1);
         self.chased.get_or_insert((high_watermark, sent_at));
         self.empty_fetches += u32::from(had_room && self.position.fills_gaps);
         if self.empty_fetches >= EMPTY_FETCHES_MAX {

@@ -2,7 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
-use std::time::Duration;
 
 use model::{BrokerId, ErrorCode, Uuid, clamp};
 use protocol::Records;
@@ -12,15 +11,13 @@ use tokio::time::{Instant, sleep_until};
 
 use super::Key;
 use super::cursor::{Chunk, CopyError, Cursor, Need, Position};
-use super::session::{Asked, Session};
+use super::plan::{Partition, PlannedFetch, WAIT_MAX, plan};
+use super::session::Session;
 use crate::admin::Wait;
 use crate::admin::offsets::{self, OffsetSpec, Wanted};
 use crate::cluster::{CallOptions, Lane};
 use crate::{ClientError, Cluster, Metadata, Target, Topics};
 
-/// How long a broker waits for records when there are none.
-const WAIT_MAX: Duration = Duration::from_millis(500);
-const FETCH_BYTES_MIN: usize = 64 << 10;
 /// Distance between the serial numbers with which cursors begin.
 const SERIAL_STEP: u64 = 1 << 32;
 
@@ -33,13 +30,13 @@ pub struct Fetched {
     pub caught_up_at: Option<Instant>,
 }
 
-/// Fetches as a `read_uncommitted` consumer, with one session per leader.
+/// Fetches as a `read_uncommitted` consumer, with one session per leader, and further connections for backlogs.
 #[derive(Debug)]
 pub struct CopyReader {
     cluster: Arc<Cluster>,
     cluster_id: Option<String>,
     cursors: BTreeMap<Key, Cursor>,
-    sessions: BTreeMap<BrokerId, Session>,
+    sessions: BTreeMap<BrokerId, BTreeMap<Lane, Session>>,
     requests: JoinSet<Response>,
     /// Whether a request other than a fetch is in flight.
     is_looking_up: bool,
@@ -52,7 +49,7 @@ type Subjects = Vec<(Key, u64)>;
 
 #[derive(Debug)]
 enum Response {
-    Fetch(BrokerId, Instant, Result<FetchResponse, ClientError>),
+    Fetch(BrokerId, Lane, Instant, Result<FetchResponse, ClientError>),
     Lookups(Box<Lookups>),
 }
 
@@ -128,7 +125,9 @@ impl CopyReader {
                 () = timer => continue,
             };
             return match joined {
-                Ok(Response::Fetch(broker, sent_at, response)) => self.take_fetch(broker, sent_at, response),
+                Ok(Response::Fetch(broker, lane, sent_at, response)) => {
+                    self.take_fetch(broker, lane, sent_at, response)
+                }
                 Ok(Response::Lookups(lookups)) => self.take_lookups(*lookups),
                 Err(error) if error.is_panic() => std::panic::resume_unwind(error.into_panic()),
                 // The runtime is shutting down.
@@ -140,7 +139,7 @@ impl CopyReader {
     /// Sends the requests that are due, and returns when the next pause ends.
     fn send(&mut self, bytes_max: usize) -> Option<Instant> {
         let (now, mut due) = (Instant::now(), None::<Instant>);
-        let mut fetches: BTreeMap<BrokerId, BTreeMap<Key, Asked>> = BTreeMap::new();
+        let mut fetches: BTreeMap<BrokerId, Vec<Partition<'_>>> = BTreeMap::new();
         let (mut unrouted, mut out_of_range, mut stalled) = (Vec::new(), Vec::new(), Vec::new());
         for (key, cursor) in &self.cursors {
             if let Some(at) = cursor.not_before.filter(|at| *at > now) {
@@ -148,12 +147,7 @@ impl CopyReader {
                 continue;
             }
             match cursor.need {
-                Need::Fetch { leader, leader_epoch } => {
-                    let wanted = fetches.entry(leader).or_default();
-                    if !self.sessions.get(&leader).is_some_and(|session| session.is_in_flight) {
-                        wanted.insert(key.clone(), cursor.asked(leader_epoch));
-                    }
-                }
+                Need::Fetch { leader, .. } => fetches.entry(leader).or_default().push((key, cursor)),
                 _ if self.is_looking_up => {}
                 Need::Metadata => unrouted.push((key.clone(), cursor.serial)),
                 Need::LogStart => out_of_range.push((key.clone(), cursor.serial)),
@@ -164,21 +158,25 @@ impl CopyReader {
             self.is_looking_up = true;
             self.requests.spawn(look_up(Arc::clone(&self.cluster), unrouted, out_of_range, stalled));
         }
-        self.sessions.retain(|broker, session| session.is_in_flight || fetches.contains_key(broker));
-        let max_bytes = (bytes_max / fetches.len().max(1)).clamp(FETCH_BYTES_MIN, 1 << 30) as i32;
-        for (broker, wanted) in fetches.into_iter().filter(|(_, wanted)| !wanted.is_empty()) {
-            let request = self.sessions.entry(broker).or_default().request(wanted);
-            let session_epoch = if self.uses_sessions { request.session_epoch } else { -1 };
-            let request = FetchRequest {
-                max_wait_ms: clamp::millis_i32(WAIT_MAX),
-                min_bytes: 1,
-                max_bytes,
-                session_epoch,
-                ..request
-            };
-            let cluster = Arc::clone(&self.cluster);
-            self.requests
-                .spawn(async move { Response::Fetch(broker, now, fetch(&cluster, broker, request).await) });
+        self.sessions.retain(|broker, lanes| {
+            fetches.contains_key(broker) || lanes.values().any(|it| it.bytes_in_flight.is_some())
+        });
+        let (bytes_max, mut sent) = (bytes_max / fetches.len().max(1), Vec::new());
+        for (broker, partitions) in fetches {
+            let lanes = self.sessions.entry(broker).or_default();
+            let in_flight =
+                lanes.iter().filter_map(|(lane, it)| Some((*lane, it.bytes_in_flight?))).collect();
+            for planned in plan(partitions, &in_flight, bytes_max) {
+                sent.extend(planned.partitions.iter().map(|(key, _)| (*key).clone()));
+                let (cluster, lane) = (Arc::clone(&self.cluster), planned.lane);
+                let request = request(lanes.entry(lane).or_default(), &planned, self.uses_sessions);
+                self.requests.spawn(async move {
+                    Response::Fetch(broker, lane, now, fetch(&cluster, broker, lane, request).await)
+                });
+            }
+        }
+        for key in sent {
+            self.cursors.entry(key).and_modify(|cursor| cursor.is_in_flight = true);
         }
         due
     }
@@ -202,11 +200,17 @@ impl CopyReader {
     fn take_fetch(
         &mut self,
         broker: BrokerId,
+        lane: Lane,
         sent_at: Instant,
         response: Result<FetchResponse, ClientError>,
     ) -> Vec<Fetched> {
         let (now, mut out) = (Instant::now(), Vec::new());
-        let Some(mut session) = self.sessions.remove(&broker) else { return out };
+        let Some(mut session) = self.sessions.entry(broker).or_default().remove(&lane) else { return out };
+        for (key, asked) in &session.asked {
+            if let Some(cursor) = self.cursors.get_mut(key).filter(|cursor| cursor.serial == asked.serial) {
+                cursor.is_in_flight = false;
+            }
+        }
         match response {
             Ok(response) => {
                 session.responded(response.session_id);
@@ -244,7 +248,7 @@ impl CopyReader {
                 }
             }
         }
-        self.sessions.insert(broker, session);
+        self.sessions.entry(broker).or_default().insert(lane, session);
         out
     }
 
@@ -288,16 +292,31 @@ fn has_records(data: &PartitionData) -> bool {
     matches!(&data.records, Records::Bytes(bytes) if !bytes.is_empty())
 }
 
+/// Backlogs need no session, because their partitions change with every request.
+fn request(session: &mut Session, planned: &PlannedFetch<'_>, uses_sessions: bool) -> FetchRequest {
+    let wanted = planned.partitions.iter().map(|(key, cursor)| ((*key).clone(), cursor.asked()));
+    let request = match planned.lane {
+        Lane::Backlog(_) => session.request_in_order(wanted.collect()),
+        _ => session.request(wanted.collect()),
+    };
+    session.bytes_in_flight = Some(planned.bytes_max);
+    FetchRequest {
+        max_wait_ms: clamp::millis_i32(planned.wait),
+        min_bytes: 1,
+        max_bytes: planned.bytes_max as i32,
+        session_epoch: if uses_sessions { request.session_epoch } else { -1 },
+        ..request
+    }
+}
+
 async fn fetch(
     cluster: &Cluster,
     broker: BrokerId,
+    lane: Lane,
     mut request: FetchRequest,
 ) -> Result<FetchResponse, ClientError> {
-    let options = CallOptions {
-        version_max: i16::MAX,
-        lane: Lane::Waiting,
-        timeout: cluster.options().request_timeout + WAIT_MAX,
-    };
+    let options =
+        CallOptions { version_max: i16::MAX, lane, timeout: cluster.options().request_timeout + WAIT_MAX };
     let mut response = cluster.call(Target::Broker(broker), &request, options).await;
     if matches!(response, Err(ClientError::UnsupportedVersion { .. })) {
         // Before Kafka 2.7, a fetch cannot name an epoch. Nothing was sent.

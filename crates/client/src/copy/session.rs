@@ -28,7 +28,8 @@ pub(super) struct Session {
     epoch: i32,
     turn: usize,
     pub(super) asked: BTreeMap<Key, Asked>,
-    pub(super) is_in_flight: bool,
+    /// The size limit of the request in flight.
+    pub(super) bytes_in_flight: Option<usize>,
 }
 
 impl Session {
@@ -47,23 +48,6 @@ impl Session {
         self.turn = self.turn.wrapping_add(1);
         let first = self.turn % changed.len().max(1);
         changed.rotate_left(first);
-        let topics = changed.chunk_by(|a, b| a.0.0 == b.0.0).filter_map(|run| {
-            let partitions = run.iter().map(|((_, index), asked)| FetchPartition {
-                partition: *index,
-                current_leader_epoch: asked.leader_epoch,
-                fetch_offset: asked.offset,
-                last_fetched_epoch: asked.last_epoch,
-                partition_max_bytes: PARTITION_BYTES_MAX,
-                ..FetchPartition::default()
-            });
-            let ((name, _), asked) = run.first()?;
-            Some(FetchTopic {
-                topic: (&**name).into(),
-                topic_id: asked.topic_id,
-                partitions: partitions.collect(),
-                ..FetchTopic::default()
-            })
-        });
         let forgotten =
             self.asked.iter().filter(|(key, _)| !wanted.contains_key(*key)).map(|((name, index), asked)| {
                 ForgottenTopic {
@@ -76,12 +60,17 @@ impl Session {
         let request = FetchRequest {
             session_id: self.id,
             session_epoch: self.epoch,
-            topics: topics.collect(),
             forgotten_topics_data: forgotten.collect(),
-            unknown_tags: UnknownTags::of(tags::STORED_BATCHES, &()),
-            ..FetchRequest::default()
+            ..request_for(&changed)
         };
-        (self.asked, self.is_in_flight) = (wanted, true);
+        self.asked = wanted;
+        request
+    }
+
+    /// Builds a request that asks for no session, so that the broker serves the partitions in the given order.
+    pub(super) fn request_in_order(&mut self, wanted: Vec<(Key, Asked)>) -> FetchRequest {
+        let request = request_for(&wanted.iter().map(|(key, asked)| (key, asked)).collect::<Vec<_>>());
+        self.asked = wanted.into_iter().collect();
         request
     }
 
@@ -93,7 +82,34 @@ impl Session {
     /// Notes the session id of a response, or 0 after an error.
     pub(super) fn responded(&mut self, id: i32) {
         self.epoch = if id == 0 { 0 } else { self.epoch.checked_add(1).unwrap_or(1) };
-        (self.id, self.is_in_flight) = (id, false);
+        (self.id, self.bytes_in_flight) = (id, None);
+    }
+}
+
+/// Returns a request outside any session.
+fn request_for(partitions: &[(&Key, &Asked)]) -> FetchRequest {
+    let topics = partitions.chunk_by(|a, b| a.0.0 == b.0.0).filter_map(|run| {
+        let partitions = run.iter().map(|((_, index), asked)| FetchPartition {
+            partition: *index,
+            current_leader_epoch: asked.leader_epoch,
+            fetch_offset: asked.offset,
+            last_fetched_epoch: asked.last_epoch,
+            partition_max_bytes: PARTITION_BYTES_MAX,
+            ..FetchPartition::default()
+        });
+        let ((name, _), asked) = run.first()?;
+        Some(FetchTopic {
+            topic: (&**name).into(),
+            topic_id: asked.topic_id,
+            partitions: partitions.collect(),
+            ..FetchTopic::default()
+        })
+    });
+    FetchRequest {
+        session_epoch: -1,
+        topics: topics.collect(),
+        unknown_tags: UnknownTags::of(tags::STORED_BATCHES, &()),
+        ..FetchRequest::default()
     }
 }
 
