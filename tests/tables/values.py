@@ -179,10 +179,28 @@ def connect_envelope(lake: Lake) -> None:
     gone = "__debezium_unavailable_value"
     rows = commit(("c", 1, "a"), ("c", 2, "b"), ("u", 2, gone), ("u", 2, gone), ("c", 3, "c"), ("d", 3, None))
     assert own(rows)[0] == {"id": 1, "body": "a", "amount": Decimal("-2.56"), "day": datetime.date(1969, 12, 31)} and rows[0]["_kafka_key"] == {"id": 1}, rows
-    # More placeholders than a batch takes, so that some lead to the open file.
+    # Each placeholder leads to another, and the first to a committed row.
     assert [row["body"] for row in commit(*[("u", 1, gone), ("u", 2, gone)] * 100)] == ["a", "b"]
     assert [row["body"] for row in commit(("c", 4, "d"), ("t", None, None), ("c", 2, "e"))] == ["e"]
     assert lake.report("envelopes")["invalid_records"] == 0
+
+
+def placeholders_after_a_schema_change(lake: Lake) -> None:
+    """A new schema ends the batch, so the previous rows are in the open file. Their arrays have the narrower type."""
+
+    def event(id: int, items: str, numbers: list[int] | None, body: str) -> bytes:
+        fields = [{"field": "id", "type": "int32"}, {"field": "numbers", "type": "array", "optional": True, "items": {"type": items}}, {"field": "body", "type": "string"}]
+        schema = {"type": "struct", "fields": [{"field": "after", "type": "struct", "fields": fields}, {"field": "op", "type": "string"}]}
+        return json.dumps({"schema": schema, "payload": {"after": {"id": id, "numbers": numbers, "body": body}, "op": "u"}}).encode()
+
+    gone = "__debezium_unavailable_value"
+    arrays: list[list[int] | None] = [[1, 2], None, [], [3, 4, 5]]
+    events: list[bytes | None] = [event(id, "int32", numbers, "old") for id, numbers in enumerate(arrays)]
+    events += [event(id, "int64", list(gone.encode()), body) for body in ("new", gone) for id in range(len(arrays))]
+    lake.ottla("topic", "create", "widened", "-n", "1")
+    write(lake, "widened", events, key=[str(id) for id in range(len(arrays))] * 3)
+    lake.ottla("table", "enable", "widened", "mode=upsert", "unwrap=debezium", "key=string", "partition.by=bucket(2, id)")
+    assert_same(own(lake.flushed_rows("widened")), [{"id": id, "numbers": numbers, "body": "new"} for id, numbers in enumerate(arrays)], "widened")
 
 
 def keys_in_two_partitions(lake: Lake) -> None:
@@ -301,6 +319,7 @@ def main() -> None:
         predicates(lake)
         debezium(lake)
         connect_envelope(lake)
+        placeholders_after_a_schema_change(lake)
         keys_in_two_partitions(lake)
         moved_directory(lake)
 

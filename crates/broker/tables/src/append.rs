@@ -241,13 +241,16 @@ impl Round<'_> {
         mut pipeline: Box<Pipeline>,
         uploader: &mut Uploader,
     ) -> Result<Box<Pipeline>, Fault> {
-        for mut batch in pipeline.converter.take_batches() {
+        for batch in pipeline.converter.take_batches() {
             if let Some(index) = pipeline.index.take_if(|_| batch.has_placeholders()) {
-                let read = Box::pin(self.read_stored(batch, pipeline.sink, index, uploader)).await?;
-                (batch, pipeline.sink, pipeline.index) = (read.0, read.1, Some(read.2));
+                let (sink, index) =
+                    Box::pin(self.write_incomplete(batch, pipeline.sink, index, uploader)).await?;
+                (pipeline.sink, pipeline.index) = (sink, Some(index));
+            } else {
+                let write =
+                    move || pipeline.sink.write_batch(batch, pipeline.index.as_mut()).map(|()| pipeline);
+                pipeline = self.host.resources.compute(write).await?;
             }
-            let write = move || pipeline.sink.write_batch(batch, pipeline.index.as_mut()).map(|()| pipeline);
-            pipeline = self.host.resources.compute(write).await?;
             self.fit_index(pipeline.index.as_mut())?;
             uploader.send(&self.store, pipeline.sink.take_pieces()).await?;
         }

@@ -1,13 +1,11 @@
 //! Keeps the index of an upsert table, and reads the stored rows that it leads to.
 
-use std::sync::Arc;
-
-use table_format::{Batch, Content, Converter, FileInfo, KeyIndex, Sink};
+use table_format::{Batch, Content, Converter, FileInfo, IncompleteBatch, KeyIndex, Sink};
 
 use crate::disk;
 use crate::fault::Fault;
-use crate::opened::Opened;
 use crate::round::Round;
+use crate::scan::{Part, Scan};
 use crate::uploader::Uploader;
 
 impl Round<'_> {
@@ -44,54 +42,46 @@ impl Round<'_> {
         files: Vec<FileInfo>,
     ) -> Result<KeyIndex, Fault> {
         self.fit_index(Some(&mut index))?;
-        for info in files {
-            let (opened, mut file) = Opened::new(&self.store, info).await?;
-            for group in 0..file.row_groups() {
-                let span = opened.read(&self.store, file.range_to_index(group, &index)).await?;
-                let step = move || (file.index(group, span, &mut index), file, index);
-                let indexed;
-                (indexed, file, index) = self.host.resources.compute(step).await;
-                indexed?;
-                self.fit_index(Some(&mut index))?;
-            }
+        let mut scan = Scan::new(&self.store, files, self.host.resources.row_group_bytes());
+        while let Some(Part { file, group, span }) =
+            scan.next(|file, group| Some(file.range_to_index(group, &index))).await?
+        {
+            index = self
+                .host
+                .resources
+                .compute(move || file.index(group, span, &mut index).map(|()| index))
+                .await?;
+            self.fit_index(Some(&mut index))?;
         }
         Ok(index)
     }
 
-    /// Gives a batch the stored values that Debezium's placeholders stand for. They may be in a file that `sink` is writing.
-    pub(crate) async fn read_stored(
-        &self,
-        mut batch: Batch,
-        mut sink: Sink,
-        mut index: KeyIndex,
+    /// Writes a batch with the values that Debezium's placeholders stand for. They may be in a file that `sink` is writing.
+    pub(crate) async fn write_incomplete(
+        &mut self,
+        batch: Batch,
+        sink: Sink,
+        index: KeyIndex,
         uploader: &mut Uploader,
-    ) -> Result<(Batch, Sink, KeyIndex), Fault> {
+    ) -> Result<(Sink, KeyIndex), Fault> {
         let (table, resources) = (self.table()?, &self.host.resources);
-        let located;
-        (located, batch, index) =
-            resources.compute(move || (batch.stored_rows(&mut index), batch, index)).await;
-        let mut rows = located?;
-        while let Some(url) = rows.first().map(|row| Arc::clone(&row.url)) {
-            let own_url = Arc::clone(&url);
-            let own;
-            (own, sink) = resources.compute(move || (sink.complete_file(&own_url), sink)).await;
-            uploader.send(&self.store, sink.take_pieces()).await?;
-            let info = own?.or_else(|| table.files().find(|file| file.url == url).cloned());
-            let (opened, mut file) =
-                Opened::new(&self.store, info.ok_or_else(|| format!("the table lacks {url}"))?).await?;
-            while let Some(first) = rows.first().filter(|row| row.url == url) {
-                let group = file.group_of(first.position).ok_or_else(|| format!("{url} lacks a row"))?;
-                let count =
-                    rows.partition_point(|row| row.url == url && file.group_of(row.position) == Some(group));
-                let wanted: Vec<_> = rows.drain(..count).collect();
-                let span = opened.read(&self.store, file.range_to_copy(group)).await?;
-                let read;
-                (read, file, batch) = resources
-                    .compute(move || (file.read_stored(group, span, &wanted, &mut batch), file, batch))
-                    .await;
-                read?;
-            }
+        let bytes_max = resources.row_group_bytes();
+        let begin = move || {
+            let mut batch = Box::new(IncompleteBatch::new(batch, sink, index, bytes_max)?);
+            batch.files_to_read(table.files()).map(|files| (batch, files))
+        };
+        let (mut batch, files) = resources.compute(begin).await?;
+        let mut scan = Scan::new(&self.store, files, bytes_max);
+        loop {
+            self.fit_index(Some(&mut batch.index))?;
+            uploader.send(&self.store, batch.sink.take_pieces()).await?;
+            let Some(Part { file, group, span }) =
+                scan.next(|file, group| batch.range_to_read(file, group)).await?
+            else {
+                break;
+            };
+            batch = resources.compute(move || batch.complete(&file, group, span).map(|()| batch)).await?;
         }
-        Ok((batch, sink, index))
+        Ok(resources.compute(move || batch.finish()).await?)
     }
 }

@@ -23,7 +23,6 @@ mod history;
 mod host;
 mod indexing;
 mod monitoring;
-mod opened;
 mod owner;
 mod preview;
 mod recovery;
@@ -33,6 +32,7 @@ mod resources;
 mod rest;
 mod round;
 mod runner;
+mod scan;
 mod source;
 mod table;
 #[cfg(test)]

@@ -15,8 +15,8 @@ use table_format::{Attempt, Change, Content, Sink};
 use tokio::time::Instant;
 
 use crate::fault::Fault;
-use crate::opened::Opened;
 use crate::round::{Cache, Round, Schedule};
+use crate::scan::{Part, Scan};
 use crate::table::{all, load_manifest, manifest_list};
 use crate::uploader::Uploader;
 
@@ -83,19 +83,15 @@ impl Round<'_> {
             Sink::new(self.next_attempt(&table.metadata, last.commit)),
             self.cache.index.take().map(|(_, index)| index),
         ));
-        for info in replaced.iter().filter(|file| file.content == Content::Data).cloned().collect::<Vec<_>>()
+        let data = replaced.iter().filter(|file| file.content == Content::Data).cloned().collect();
+        let mut scan = Scan::new(&self.store, data, bytes_max);
+        while let Some(Part { file, group, span }) =
+            scan.next(|file, group| Some(file.range_to_copy(group))).await?
         {
-            let (opened, mut file) = Opened::new(&self.store, info).await?;
-            for group in 0..file.row_groups() {
-                let span = opened.read(&self.store, file.range_to_copy(group)).await?;
-                let copy =
-                    move || (file.copy(group, span, &mut work.0, bytes_max, work.1.as_mut()), file, work);
-                let copied;
-                (copied, file, work) = resources.compute(copy).await;
-                copied?;
-                self.fit_index(work.1.as_mut())?;
-                uploader.send(&self.store, work.0.take_pieces()).await?;
-            }
+            let copy = move || file.copy(group, span, &mut work.0, bytes_max, work.1.as_mut()).map(|()| work);
+            work = resources.compute(copy).await?;
+            self.fit_index(work.1.as_mut())?;
+            uploader.send(&self.store, work.0.take_pieces()).await?;
         }
         let finish = move || {
             let (mut sink, mut index) = *work;

@@ -5,7 +5,10 @@ use hashbrown::HashMap;
 use crate::key_map::{KeyHash, Stamp};
 use crate::partition::Partition;
 use crate::rows::Rows;
-use crate::toast::{Previous, Unavailable};
+use crate::toast::{Previous, Unavailable, placeholders};
+
+/// Estimated memory to track one row with placeholders.
+const UNAVAILABLE_BYTES: usize = 192;
 
 /// Rows with one schema.
 #[derive(Debug)]
@@ -24,18 +27,41 @@ pub(crate) struct Upserts {
     pub(crate) keys: HashMap<KeyHash, (Stamp, Option<usize>)>,
     /// All rows before the batch are deleted.
     pub(crate) truncates: bool,
-    /// In the order of the rows.
-    pub(crate) unavailable: Vec<Unavailable>,
+    /// By row.
+    pub(crate) unavailable: HashMap<usize, Unavailable>,
+}
+
+impl Batch {
+    /// Returns whether it must be written as an [`IncompleteBatch`](crate::IncompleteBatch).
+    #[must_use]
+    pub fn has_placeholders(&self) -> bool {
+        !self.upserts.unavailable.is_empty()
+    }
 }
 
 impl Upserts {
+    pub(crate) fn memory_bytes(&self) -> usize {
+        self.keys.len() * size_of::<(KeyHash, Stamp, Option<usize>)>()
+            + self.unavailable.len() * UNAVAILABLE_BYTES
+    }
+
     /// Notes the placeholders of the row that is being completed, before its key is [put](Self::put).
     pub(crate) fn note_placeholders(&mut self, rows: &Rows, hash: KeyHash) {
-        let previous = || match self.keys.get(&hash) {
-            Some((_, row)) => row.map(Previous::InBatch),
-            None => (!self.truncates).then_some(Previous::Stored(hash)),
+        let previous = |column| match self.keys.get(&hash) {
+            // That row may have a placeholder too.
+            Some((_, row)) => row.map(|row| {
+                self.unavailable
+                    .get(&row)
+                    .and_then(|it| it.previous(column))
+                    .unwrap_or(Previous::InBatch(row))
+            }),
+            None => (!self.truncates).then_some(Previous::Stored),
         };
-        self.unavailable.extend(Unavailable::of_last_row(rows, previous));
+        let columns: Vec<_> =
+            placeholders(rows).filter_map(|column| Some((column, previous(column)?))).collect();
+        if !columns.is_empty() {
+            self.unavailable.insert(rows.count, Unavailable { key: hash, columns });
+        }
     }
 
     /// Notes a key's record, unless the batch has a later one from another partition.

@@ -19,7 +19,6 @@ use crate::metadata::{OFFSET_COLUMN, PARTITION_COLUMN, TableMetadata};
 use crate::partition::{Partition, Spec, Specs, Transform};
 use crate::shred::RowWriter;
 use crate::source::{KEY_COLUMN, Part, Payload, Schemas, Sources};
-use crate::toast;
 use crate::tree::Tree;
 
 pub(crate) const KEY_HASH_COLUMN: &str = "_kafka_key_hash";
@@ -249,10 +248,9 @@ impl Converter {
     #[must_use]
     pub fn is_full(&self, bytes_max: usize) -> bool {
         let rows = &self.writer.rows;
-        let bytes = rows.bytes + self.upserts.keys.len() * size_of::<(KeyHash, Stamp, Option<usize>)>();
+        let bytes = rows.bytes + self.upserts.memory_bytes();
         bytes >= bytes_max
             || !self.sealed.is_empty()
-            || self.upserts.unavailable.len() >= toast::ROWS_MAX
             || self.partitions.len() * rows.columns.len() >= FILE_COLUMNS_MAX
     }
 

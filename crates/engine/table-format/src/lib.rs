@@ -54,4 +54,4 @@ pub use metadata::{Commit, Snapshot, TableMetadata};
 pub use reader::{FOOTER_TAIL_BYTES, ParquetFile, Span};
 pub use sink::{Piece, Sink};
 pub use source::Schemas;
-pub use stored_rows::StoredRow;
+pub use stored_rows::IncompleteBatch;

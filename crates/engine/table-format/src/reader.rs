@@ -56,7 +56,7 @@ impl ChunkReader for Span {
 
 #[derive(Debug)]
 pub struct ParquetFile {
-    info: FileInfo,
+    pub info: FileInfo,
     metadata: ParquetMetaData,
 }
 
@@ -91,17 +91,13 @@ impl ParquetFile {
         self.metadata.row_groups().len()
     }
 
-    /// Returns the row group that has the row at `position`.
-    #[must_use]
-    pub fn group_of(&self, position: u64) -> Option<usize> {
-        let mut end = 0;
-        self.metadata.row_groups().iter().position(|group| {
-            end += group.num_rows() as u64;
-            position < end
-        })
+    /// Returns the positions of a row group's rows.
+    pub(crate) fn positions(&self, group: usize) -> Range<u64> {
+        let first = self.first_row(group);
+        first..first + self.metadata.row_groups()[group].num_rows() as u64
     }
 
-    pub(crate) fn first_row(&self, group: usize) -> u64 {
+    fn first_row(&self, group: usize) -> u64 {
         self.metadata.row_groups()[..group].iter().map(|group| group.num_rows() as u64).sum()
     }
 
@@ -126,7 +122,12 @@ impl ParquetFile {
         } else {
             &[DELETED_PATH, DELETED_POSITION]
         };
-        covering(ids.iter().filter_map(|id| self.chunk(group, *id)))
+        self.range_of(group, ids.iter().copied())
+    }
+
+    /// Returns the bytes that have the columns of these fields.
+    pub(crate) fn range_of(&self, group: usize, ids: impl Iterator<Item = i32>) -> Range<u64> {
+        covering(ids.filter_map(|id| self.chunk(group, id)))
     }
 
     /// Adds the keys or deletes of a row group to an index. It must have all deletes before the first key.

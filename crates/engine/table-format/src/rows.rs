@@ -140,16 +140,17 @@ impl Column {
         })
     }
 
-    /// Like [`Self::entries`], with the number of each entry's row.
-    pub(crate) fn entries_by_row(&self) -> impl Iterator<Item = (usize, (i16, i16, Option<Cell<'_>>))> {
-        self.entries().scan(0, |rows, entry| {
-            *rows += usize::from(entry.1 == 0);
-            Some((rows.saturating_sub(1), entry))
-        })
-    }
-
     pub(crate) fn last(&self) -> Option<Cell<'_>> {
         (*self.definitions.last()? == self.defined).then(|| self.values.get(self.values.len() - 1))
+    }
+
+    /// Converts a column to the type of `other`, if it has that type or has been widened to it.
+    pub(crate) fn into_type_of(mut self, other: &Self) -> Option<Self> {
+        if let (Values::Int(narrow), Values::Long(_)) = (&self.values, &other.values) {
+            self.values = Values::Long(narrow.iter().copied().map(i64::from).collect());
+        }
+        let kind = |column: &Self| (column.defined, std::mem::discriminant(&column.values));
+        (kind(&self) == kind(other)).then_some(self)
     }
 
     fn truncate(&mut self, rows: usize) {
@@ -159,6 +160,38 @@ impl Column {
                 self.values.pop();
             }
         }
+    }
+}
+
+/// A column whose rows can be read in any order.
+#[derive(Debug)]
+pub(crate) struct IndexedColumn {
+    column: Column,
+    /// The positions of each row's first entry and first value.
+    starts: Vec<(u32, u32)>,
+}
+
+impl IndexedColumn {
+    pub(crate) fn new(column: Column) -> Self {
+        let (mut starts, mut values) = (Vec::new(), 0);
+        for (entry, (_, repetition, cell)) in (0..).zip(column.entries()) {
+            starts.extend((repetition == 0).then_some((entry, values)));
+            values += u32::from(cell.is_some());
+        }
+        Self { column, starts }
+    }
+
+    /// Adds the entries of one row to a column of the same type, and returns their memory.
+    pub(crate) fn copy_row(&self, row: usize, into: &mut Column) -> usize {
+        let Column { definitions, repetitions, values, defined, .. } = &self.column;
+        let (first, first_value) = self.starts[row];
+        let end = self.starts.get(row + 1).map_or(definitions.len(), |(entry, _)| *entry as usize);
+        let mut cells = (first_value as usize..).map(|position| values.get(position));
+        let copy = |entry: usize| {
+            let cell = if definitions[entry] == *defined { cells.next() } else { None };
+            into.push(definitions[entry], repetitions[entry], cell)
+        };
+        (first as usize..end).map(copy).sum()
     }
 }
 

@@ -18,7 +18,6 @@ use crate::index::{KeyIndex, Location};
 use crate::manifest::{Content, DataFile, FileInfo};
 use crate::partition::Partition;
 use crate::rows::{Column, Rows, Values, field_id};
-use crate::toast;
 
 /// A file is closed once it has this size.
 pub(crate) const FILE_BYTES: u64 = 128 << 20;
@@ -87,28 +86,41 @@ impl Sink {
     }
 
     /// Writes each partition of a batch as a row group. An upsert table's `index` learns of the new rows and tombstones.
-    pub fn write_batch(&mut self, batch: Batch, index: Option<&mut KeyIndex>) -> Result<(), String> {
-        let Batch { mut rows, partitions, mut groups, upserts } = batch;
-        toast::fill(&mut rows, &upserts.unavailable);
-        let mut index = index;
+    ///
+    /// # Panics
+    /// The batch [has placeholders](Batch::has_placeholders).
+    pub fn write_batch(&mut self, batch: Batch, mut index: Option<&mut KeyIndex>) -> Result<(), String> {
+        assert!(!batch.has_placeholders(), "placeholders would replace stored values");
+        let Batch { rows, partitions, mut groups, upserts } = batch;
         if let Some(index) = &mut index {
             index.drop_replaced(&rows, &upserts, &mut groups)?;
         }
+        self.write_partitions(rows, &partitions, &groups, index)
+    }
+
+    /// Writes each row to the partition at the position that `groups` has for it, if any.
+    pub(crate) fn write_partitions(
+        &mut self,
+        rows: Rows,
+        partitions: &[Partition],
+        groups: &[Option<u32>],
+        mut index: Option<&mut KeyIndex>,
+    ) -> Result<(), String> {
         let mut split: Vec<Rows> = Vec::new();
         if partitions.len() == 1 && !groups.contains(&None) {
             split.push(rows);
         } else {
             split.resize_with(partitions.len(), || Rows::new(&rows.schema));
-            rows.distribute(&groups, &mut split);
+            rows.distribute(groups, &mut split);
         }
         // The open file continues first, and the largest partition stays open.
-        let mut split: Vec<(Partition, Rows)> = partitions.into_iter().zip(split).collect();
+        let mut split: Vec<(&Partition, Rows)> = partitions.iter().zip(split).collect();
         split.sort_by_key(|(partition, rows)| {
-            (self.open.as_ref().is_none_or(|open| open.info.partition != *partition), rows.count)
+            (self.open.as_ref().is_none_or(|open| open.info.partition != **partition), rows.count)
         });
         split
             .into_iter()
-            .try_for_each(|(partition, rows)| self.write_data(&partition, rows, index.as_deref_mut()))
+            .try_for_each(|(partition, rows)| self.write_data(partition, rows, index.as_deref_mut()))
     }
 
     pub(crate) fn write_data(
@@ -203,7 +215,7 @@ impl Sink {
     }
 
     /// Returns a file of this sink, which is completed if it is still open.
-    pub fn complete_file(&mut self, url: &str) -> Result<Option<FileInfo>, String> {
+    pub(crate) fn complete_file(&mut self, url: &str) -> Result<Option<FileInfo>, String> {
         if self.open.as_ref().is_some_and(|open| *open.info.url == *url) {
             self.close()?;
         }

@@ -1,73 +1,155 @@
-//! Reads the stored rows that a batch needs for its [placeholders](crate::toast). The caller fetches their row groups.
+//! Writes a batch with the values that its [placeholders](crate::toast) stand for. The caller fetches the row groups that have them.
+//!
+//! The values may be far larger than the batch. But only one row of each key is written, so the order of the rows is free: they are
+//! completed in the order of the stored rows, and leave as soon as they fill a row group. No stored row group is needed twice.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 use std::sync::Arc;
 
+use hashbrown::HashMap;
+
 use crate::batch::Batch;
-use crate::index::KeyIndex;
+use crate::index::{KeyIndex, Location};
+use crate::manifest::FileInfo;
+use crate::partition::Partition;
 use crate::reader::{ParquetFile, Span};
-use crate::rows::{Column, field_id};
-use crate::toast::{Previous, entries_of};
+use crate::rows::{IndexedColumn, Rows, field_id};
+use crate::sink::Sink;
+use crate::toast::{Previous, Unavailable};
 
-/// A row in a file, whose values a batch needs.
+/// A batch with placeholders, which holds its sink and index until it is written.
 #[derive(Debug)]
-pub struct StoredRow {
-    pub url: Arc<str>,
-    pub position: u64,
-    /// Its position among the batch's rows with placeholders.
-    number: usize,
+pub struct IncompleteBatch {
+    pub sink: Sink,
+    pub index: KeyIndex,
+    columns: Vec<IndexedColumn>,
+    partitions: Vec<Partition>,
+    groups: Vec<Option<u32>>,
+    unavailable: HashMap<usize, Unavailable>,
+    /// The rows that still need a stored row, by the location of that.
+    waiting: BTreeMap<Location, usize>,
+    /// Complete rows that are not written yet, and their positions in `partitions`.
+    complete: (Rows, Vec<Option<u32>>),
+    row_group_bytes: usize,
 }
 
-impl Batch {
+impl IncompleteBatch {
+    /// Completes the rows that need no stored value. The earlier batches must have been written.
+    pub fn new(
+        batch: Batch,
+        sink: Sink,
+        mut index: KeyIndex,
+        row_group_bytes: usize,
+    ) -> Result<Self, String> {
+        let Batch { rows, partitions, mut groups, upserts } = batch;
+        // The keys of the remaining rows lead to the replaced ones until they are written.
+        index.drop_replaced(&rows, &upserts, &mut groups)?;
+        let remaining: Vec<usize> = (0..rows.count).filter(|row| groups[*row].is_some()).collect();
+        let mut batch = Self {
+            complete: (Rows::new(&rows.schema), Vec::new()),
+            columns: rows.columns.into_iter().map(IndexedColumn::new).collect(),
+            unavailable: upserts.unavailable,
+            waiting: BTreeMap::new(),
+            sink,
+            index,
+            partitions,
+            groups,
+            row_group_bytes,
+        };
+        for row in remaining {
+            let unavailable = batch.unavailable.get(&row).filter(|it| it.stored_columns().next().is_some());
+            match unavailable.map(|it| batch.index.locate(&it.key)).transpose()?.flatten() {
+                Some(location) => _ = batch.waiting.insert(location, row),
+                None => batch.push(row, &BTreeMap::new(), 0)?,
+            }
+        }
+        Ok(batch)
+    }
+
+    /// Returns the files that have the stored rows. Those that are not `committed` can be read once the sink's pieces are uploaded.
+    pub fn files_to_read<'a>(
+        &mut self,
+        committed: impl Iterator<Item = &'a FileInfo>,
+    ) -> Result<Vec<FileInfo>, String> {
+        let mut urls: BTreeSet<&str> = self.waiting.keys().map(|(url, _)| &**url).collect();
+        let mut files: Vec<FileInfo> = committed.filter(|file| urls.remove(&*file.url)).cloned().collect();
+        for url in urls {
+            files.push(self.sink.complete_file(url)?.ok_or_else(|| format!("the table lacks {url}"))?);
+        }
+        Ok(files)
+    }
+
+    /// Returns the bytes that [`Self::complete`] needs of a row group, if it has any of the stored rows.
     #[must_use]
-    pub fn has_placeholders(&self) -> bool {
-        !self.upserts.unavailable.is_empty()
+    pub fn range_to_read(&self, file: &ParquetFile, group: usize) -> Option<Range<u64>> {
+        let fields = self.fields_to_read(file, group);
+        (!fields.is_empty()).then(|| file.range_of(group, fields.into_values()))
     }
 
-    /// Returns the rows to pass to [`ParquetFile::read_stored`], in order. The earlier batches must have been written.
-    pub fn stored_rows(&self, index: &mut KeyIndex) -> Result<Vec<StoredRow>, String> {
-        let mut rows = Vec::new();
-        for (number, unavailable) in self.upserts.unavailable.iter().enumerate() {
-            if let Previous::Stored(hash) = &unavailable.previous {
-                rows.extend(index.locate(hash)?.map(|(url, position)| StoredRow { url, position, number }));
-            }
+    /// Returns the ids of the fields that are needed of a row group, by the positions of their columns in the batch.
+    fn fields_to_read(&self, file: &ParquetFile, group: usize) -> BTreeMap<usize, i32> {
+        let rows =
+            self.waiting.range(locations(file, group)).filter_map(|(_, row)| self.unavailable.get(row));
+        let id = |position| field_id(&self.complete.0.schema.column(position)).unwrap_or(-1);
+        rows.flat_map(|row| row.stored_columns()).map(|position| (position, id(position))).collect()
+    }
+
+    /// Completes the rows whose stored rows are in a row group.
+    pub fn complete(&mut self, file: &ParquetFile, group: usize, span: Span) -> Result<(), String> {
+        let (span, mut stored) = (Arc::new(span), BTreeMap::new());
+        for (position, id) in self.fields_to_read(file, group) {
+            let column = file
+                .column(group, &span, id)?
+                .and_then(|it| it.into_type_of(&self.complete.0.columns[position]));
+            stored.extend(column.map(|column| (position, IndexedColumn::new(column))));
         }
-        rows.sort_unstable_by(|left, right| (&left.url, left.position).cmp(&(&right.url, right.position)));
-        Ok(rows)
+        let first = file.positions(group).start;
+        let rows: Vec<_> = self.waiting.extract_if(locations(file, group), |_, _| true).collect();
+        rows.into_iter()
+            .try_for_each(|((_, position), row)| self.push(row, &stored, (position - first) as usize))
+    }
+
+    /// Completes a row. A placeholder for a stored value stays if `stored` lacks its column.
+    fn push(
+        &mut self,
+        row: usize,
+        stored: &BTreeMap<usize, IndexedColumn>,
+        stored_row: usize,
+    ) -> Result<(), String> {
+        let ((rows, groups), unavailable) = (&mut self.complete, self.unavailable.get(&row));
+        for (position, (own, into)) in self.columns.iter().zip(&mut rows.columns).enumerate() {
+            rows.bytes += match (unavailable.and_then(|it| it.previous(position)), stored.get(&position)) {
+                (Some(Previous::InBatch(earlier)), _) => own.copy_row(earlier, into),
+                (Some(Previous::Stored), Some(stored)) => stored.copy_row(stored_row, into),
+                _ => own.copy_row(row, into),
+            };
+        }
+        rows.count += 1;
+        groups.push(self.groups[row]);
+        if rows.bytes >= self.row_group_bytes { self.write() } else { Ok(()) }
+    }
+
+    fn write(&mut self) -> Result<(), String> {
+        let empty = (Rows::new(&self.complete.0.schema), Vec::new());
+        let (rows, groups) = std::mem::replace(&mut self.complete, empty);
+        self.sink.write_partitions(rows, &self.partitions, &groups, Some(&mut self.index))
+    }
+
+    /// Writes the last rows.
+    ///
+    /// # Errors
+    /// A stored row was in none of the row groups.
+    pub fn finish(mut self) -> Result<(Sink, KeyIndex), String> {
+        if let Some((url, position)) = self.waiting.keys().next() {
+            return Err(format!("{url} lacks row {position}"));
+        }
+        self.write()?;
+        Ok((self.sink, self.index))
     }
 }
 
-impl ParquetFile {
-    /// Gives a batch the values of these rows, which are in one row group. `span` is its [range](Self::range_to_copy).
-    pub fn read_stored(
-        &self,
-        group: usize,
-        span: Span,
-        rows: &[StoredRow],
-        batch: &mut Batch,
-    ) -> Result<(), String> {
-        let (span, first, unavailable) =
-            (Arc::new(span), self.first_row(group), &mut batch.upserts.unavailable);
-        let positions: BTreeSet<usize> =
-            rows.iter().flat_map(|it| unavailable[it.number].columns.keys()).copied().collect();
-        for position in positions {
-            let descriptor = batch.rows.schema.column(position);
-            let Some(stored) = self.column(group, &span, field_id(&descriptor).unwrap_or(-1))? else {
-                continue;
-            };
-            let empty = Column::new(&descriptor);
-            // The file may be from before the column was widened.
-            if (stored.defined, std::mem::discriminant(&stored.values))
-                != (empty.defined, std::mem::discriminant(&empty.values))
-            {
-                continue;
-            }
-            for row in rows {
-                if let Some(value) = unavailable[row.number].columns.get_mut(&position) {
-                    *value = Some(entries_of(&stored, (row.position - first) as usize, empty.clone()));
-                }
-            }
-        }
-        Ok(())
-    }
+fn locations(file: &ParquetFile, group: usize) -> Range<Location> {
+    let (url, positions) = (&file.info.url, file.positions(group));
+    (Arc::clone(url), positions.start)..(Arc::clone(url), positions.end)
 }
