@@ -5,13 +5,14 @@ use table_format::Attempt;
 
 use crate::fault::Fault;
 use crate::round::{Cache, Round};
-use crate::upkeep::delete;
+use crate::sweep::delete;
 
 impl Round<'_> {
     /// Removes the table from its catalog, then its files, and last its state. The files stay if an external catalog does not have the
     /// table under its name, because it may have them under another.
     pub(crate) async fn drop_table(&mut self) -> Result<(), Fault> {
         let (host, name) = (self.host, &self.runner.name);
+        *self.cache = Cache::default();
         if self.state.is_external
             && host.external().await?.drop_table(&self.state.namespace, name, &self.state.id).await?
         {
@@ -28,7 +29,6 @@ impl Round<'_> {
         }
         let removed = host.swap(name, Some(&self.state), None).await;
         removed.map_err(|error| format!("failed to remove the table's state: {error}"))?;
-        *self.cache = Cache::default();
         tracing::info!(table = name, "dropped a table");
         Ok(())
     }

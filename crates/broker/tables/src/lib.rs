@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! topic settings ─▶ directory ─▶ one owner per table, on one broker
-//!                                  └─ each round: history ─▶ source ─▶ append ─▶ table: upload, commit ─▶ upkeep
+//!                                  └─ each round: history ─▶ source ─▶ append ─▶ table: upload, commit ─▶ upkeep ─▶ sweep
 //!                                                                                  ├─ built-in: the metadata ◀── endpoint ◀── engines
 //! user ─▶ api ─▶ report, preview                                                   └─ external: rest
 //! ```
@@ -34,6 +34,7 @@ mod round;
 mod runner;
 mod scan;
 mod source;
+mod sweep;
 mod table;
 #[cfg(test)]
 mod testing;

@@ -19,7 +19,7 @@ use crate::fault::Fault;
 use crate::history::{EARLIEST, LATEST, SNAPSHOT};
 use crate::resources::FILE_BYTES_MAX;
 use crate::round::Round;
-use crate::table::{load_manifest, manifest_list};
+use crate::table::{load_manifests, manifest_list};
 
 /// The newest metadata files that are tried. A table keeps eleven.
 const CANDIDATES_MAX: usize = 16;
@@ -94,14 +94,15 @@ impl Round<'_> {
         let Some(snapshot) = table.current_snapshot().filter(|it| has(&it.manifest_list)) else {
             return Ok(false);
         };
-        for manifest in manifest_list(self.host, &self.store, snapshot).await? {
-            if !has(&manifest.url)
-                || !load_manifest(self.host, &self.store, manifest).await?.files.iter().all(|it| has(&it.url))
-            {
-                return Ok(false);
-            }
+        let manifests = manifest_list(self.host, &self.store, snapshot).await?;
+        let mut is_complete = manifests.iter().all(|manifest| has(&manifest.url));
+        if is_complete {
+            load_manifests(self.host, &self.store, manifests, |manifest| {
+                is_complete &= manifest.files.iter().all(|file| has(&file.url));
+            })
+            .await?;
         }
-        Ok(true)
+        Ok(is_complete)
     }
 
     /// Finds a complete snapshot to continue from. `own_url`, `own` and `snapshot_id` describe the commit that the state names.

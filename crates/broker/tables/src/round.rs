@@ -6,6 +6,7 @@ use metadata::TableState;
 use remote_store::FileStore;
 use table_format::{Attempt, FileInfo, KeyIndex, Manifest, TableMetadata};
 use tokio::time::Instant;
+use tokio_util::task::AbortOnDropHandle;
 
 use crate::fault::Fault;
 use crate::host::Host;
@@ -40,6 +41,14 @@ pub(crate) struct Cache {
     pub(crate) index_memory: Option<IndexMemory>,
     /// The last round has committed.
     pub(crate) is_proven: bool,
+    /// It ends with the cache, so that a table which stops or moves deletes nothing more.
+    pub(crate) sweep: Option<RunningSweep>,
+}
+
+pub(crate) struct RunningSweep {
+    pub(crate) task: AbortOnDropHandle<Result<usize, Fault>>,
+    /// The time of its start, and the table's commit then.
+    pub(crate) started: (Instant, Option<u64>),
 }
 
 /// When maintenance last ran.

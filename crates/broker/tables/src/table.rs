@@ -40,11 +40,25 @@ pub(crate) async fn manifest_list(
     Ok(host.resources.compute(move || Manifest::list(&url, &file)).await?)
 }
 
-pub(crate) async fn load_manifest(
+/// Loads a few of the manifests at a time, and visits them in order.
+pub(crate) async fn load_manifests(
     host: &Host,
     store: &FileStore,
-    manifest: Manifest,
-) -> Result<Arc<Manifest>, Fault> {
+    manifests: Vec<Manifest>,
+    mut visit: impl FnMut(Arc<Manifest>),
+) -> Result<(), Fault> {
+    let mut jobs: Vec<BoxFuture<'_, _>> = Vec::new();
+    for manifest in manifests {
+        jobs.push(Box::pin(load_manifest(host, store, manifest)));
+    }
+    let mut loaded = stream::iter(jobs).buffered(CONCURRENCY).boxed();
+    while let Some(manifest) = loaded.try_next().await? {
+        visit(manifest);
+    }
+    Ok(())
+}
+
+async fn load_manifest(host: &Host, store: &FileStore, manifest: Manifest) -> Result<Arc<Manifest>, Fault> {
     let file = store.read(&manifest.url, FILE_BYTES_MAX).await?;
     Ok(Arc::new(host.resources.compute(move || manifest.load(&file)).await?))
 }
@@ -85,14 +99,14 @@ impl Round<'_> {
                 let known = known.map(|known| known.manifests).unwrap_or_default();
                 let known: HashMap<&str, &Arc<Manifest>> =
                     known.iter().map(|manifest| (&*manifest.url, manifest)).collect();
-                let mut jobs: Vec<BoxFuture<'_, _>> = Vec::new();
+                let mut unknown = Vec::new();
                 for manifest in manifest_list(host, store, snapshot).await? {
                     match known.get(&*manifest.url) {
                         Some(known) => table.manifests.push(Arc::clone(known)),
-                        None => jobs.push(Box::pin(load_manifest(host, store, manifest))),
+                        None => unknown.push(manifest),
                     }
                 }
-                table.manifests.extend(all(jobs).await?);
+                load_manifests(host, store, unknown, |manifest| table.manifests.push(manifest)).await?;
             }
         }
         Ok(Arc::clone(&self.cache.table.insert(table).metadata))

@@ -1,23 +1,22 @@
 //! The owner's work besides appending: compaction, and deleting garbage.
 //!
-//! It runs between the owner's commits, because a task of its own could lose every race with them.
+//! Compaction runs between the owner's commits, because a task of its own could lose every race with them.
 
-use std::collections::HashSet;
+use std::sync::Arc;
 use std::time::Duration;
 
 use config::table::TableSettings;
-use futures_util::future::BoxFuture;
-use model::{Millis, clamp};
-use node::clock;
-use remote_store::FileStore;
-use table_format::maintenance::{Sweep, files_to_compact};
+use model::clamp;
+use supervisor::Task;
+use table_format::maintenance::files_to_compact;
 use table_format::{Attempt, Change, Content, Sink};
 use tokio::time::Instant;
+use tokio_util::task::AbortOnDropHandle;
 
 use crate::fault::Fault;
-use crate::round::{Cache, Round, Schedule};
+use crate::round::{Cache, Round, RunningSweep, Schedule};
 use crate::scan::{Part, Scan};
-use crate::table::{all, load_manifest, manifest_list};
+use crate::sweep::{self, delete};
 use crate::uploader::Uploader;
 
 const COMPACTIONS_PER_ROUND: usize = 4;
@@ -26,8 +25,6 @@ const RETRY_DELAY: Duration = Duration::from_secs(30);
 const SWEEP_COMMITS: u64 = 200;
 const SWEEPS_PER_RETENTION: u32 = 8;
 const SWEEP_INTERVAL_MIN: Duration = Duration::from_secs(1);
-/// No upload takes this long.
-const UPLOAD_MS_MAX: i64 = 3_600_000;
 
 impl Round<'_> {
     /// Compacts and sweeps as far as it is due. A failure does not hold up the records.
@@ -46,24 +43,22 @@ impl Round<'_> {
                 schedule.is_compaction_due =
                     schedule.is_compaction_due && Box::pin(self.compact(settings)).await?;
             }
-            let commit = self.table()?.metadata.checkpoint()?.map_or(0, |last| last.commit);
-            let (at, swept) = (schedule.swept.0, *schedule.swept.1.get_or_insert(commit.saturating_sub(1)));
-            if is_sweep_due(swept, commit, at.elapsed(), settings.snapshot_retention_ms) {
-                Box::pin(self.sweep()).await?;
-                schedule.swept = (Instant::now(), Some(commit));
-            }
-            Ok(())
+            Box::pin(self.sweep(settings, schedule)).await
         };
-        let error = maintained
-            .await
-            .err()
-            .map(|(Fault::Retry(error) | Fault::Stop(error))| format!("maintenance has failed: {error}"));
-        if let Some(error) = &error {
-            tracing::debug!(table = self.runner.name, error, "failed to maintain a table; will retry");
+        if let Err(Fault::Retry(error) | Fault::Stop(error)) = maintained.await {
             Box::pin(self.discard_attempt()).await;
-            (*self.cache, schedule.resumes_at) = (Cache::default(), Instant::now() + RETRY_DELAY);
+            *self.cache = Cache::default();
+            self.report_failure("maintenance", &error, schedule);
+        } else {
+            self.runner.note("maintenance", None);
         }
-        self.runner.note("maintenance", error);
+    }
+
+    /// Sets the note of this kind, and postpones further maintenance.
+    fn report_failure(&self, kind: &str, error: &str, schedule: &mut Schedule) {
+        tracing::debug!(table = self.runner.name, error, "failed to maintain a table; will retry");
+        self.runner.note(kind, Some(format!("maintenance has failed: {error}")));
+        schedule.resumes_at = Instant::now() + RETRY_DELAY;
     }
 
     /// Returns whether there was anything to compact.
@@ -112,40 +107,43 @@ impl Round<'_> {
             .map(|()| true)
     }
 
-    /// Deletes the files of Ottla's attempts that no snapshot has, and that can no longer be committed.
-    async fn sweep(&mut self) -> Result<(), Fault> {
-        // The cached table of the built-in catalog may be outdated, but that only makes it keep more.
-        let metadata = Box::pin(self.load()).await?;
-        let (host, store, table) = (self.host, &*self.store, self.table()?);
-        let mut sweep = Sweep::new(
-            &metadata,
-            store.list(metadata.location.trim_end_matches('/')).await?,
-            self.state.kept_attempts,
-        );
-        table.file.as_deref().into_iter().chain(metadata.earlier_files()).for_each(|url| sweep.keep(url));
-        let mut seen = HashSet::new();
-        for snapshot in &metadata.snapshots {
-            sweep.keep(&snapshot.manifest_list);
-            for manifest in manifest_list(host, store, snapshot).await? {
-                if seen.insert(manifest.url.clone()) {
-                    sweep.keep(&manifest.url);
-                    load_manifest(host, store, manifest)
-                        .await?
-                        .files
-                        .iter()
-                        .for_each(|file| sweep.keep(&file.url));
+    /// Takes the result of a sweep that has ended, and starts the next if it is due.
+    async fn sweep(&mut self, settings: &TableSettings, schedule: &mut Schedule) -> Result<(), Fault> {
+        if let Some(RunningSweep { task, started }) = self.cache.sweep.take_if(|it| it.task.is_finished()) {
+            match task.await.unwrap_or_else(|error| Err(error.to_string().into())) {
+                Ok(others) => {
+                    let text = format!(
+                        "its location has {others} files that no snapshot uses and that Ottla leaves alone"
+                    );
+                    self.runner.note("orphans", (others > 0).then_some(text));
+                    self.runner.note("sweep", None);
+                    schedule.swept = started;
+                }
+                Err(Fault::Retry(error) | Fault::Stop(error)) => {
+                    self.report_failure("sweep", &error, schedule);
+                    return Ok(());
                 }
             }
         }
-        let (garbage, others) = sweep.finish();
-        self.runner.note(
-            "orphans",
-            (others > 0).then(|| {
-                format!("its location has {others} files that no snapshot uses and that Ottla leaves alone")
-            }),
-        );
-        store.remove_unfinished(&metadata.location, Millis(clock::now().0 - UPLOAD_MS_MAX)).await?;
-        delete(store, garbage).await
+        let commit = self.table()?.metadata.checkpoint()?.map_or(0, |last| last.commit);
+        let (at, swept) = (schedule.swept.0, *schedule.swept.1.get_or_insert(commit.saturating_sub(1)));
+        if self.cache.sweep.is_none()
+            && is_sweep_due(swept, commit, at.elapsed(), settings.snapshot_retention_ms)
+        {
+            Box::pin(self.load()).await?;
+            let (host, store) = (Arc::clone(&self.runner.host), Arc::clone(&self.store));
+            let task = Task::restarted("table-sweep").spawn(sweep::run(
+                host,
+                store,
+                self.table()?,
+                self.state.kept_attempts,
+            ));
+            self.cache.sweep = Some(RunningSweep {
+                task: AbortOnDropHandle::new(task),
+                started: (Instant::now(), Some(commit)),
+            });
+        }
+        Ok(())
     }
 
     /// Deletes the files of a failed attempt that no catalog was asked to commit. If that fails too, a later sweep does it.
@@ -161,18 +159,6 @@ impl Round<'_> {
 fn is_sweep_due(swept: u64, commit: u64, elapsed: Duration, retention_ms: i64) -> bool {
     let interval = (clamp::timeout(retention_ms) / SWEEPS_PER_RETENTION).max(SWEEP_INTERVAL_MIN);
     commit / SWEEP_COMMITS > swept / SWEEP_COMMITS || commit > swept && elapsed >= interval
-}
-
-pub(crate) async fn delete(store: &FileStore, urls: Vec<String>) -> Result<(), Fault> {
-    // One at a time in a directory, where deleting a file also removes its folder if that is empty.
-    for urls in urls.chunks(if store.directory().is_some() { 1 } else { 100 }) {
-        let mut jobs: Vec<BoxFuture<'_, _>> = Vec::new();
-        for url in urls {
-            jobs.push(Box::pin(async move { Ok(store.delete(url).await?) }));
-        }
-        all(jobs).await?;
-    }
-    Ok(())
 }
 
 #[test]
