@@ -45,6 +45,16 @@ pub(crate) struct Cache {
     pub(crate) sweep: Option<RunningSweep>,
 }
 
+impl Cache {
+    /// Drops the index of another snapshot, with which a compaction would undo another engine's deletes.
+    pub(crate) fn set_table(&mut self, table: Table) {
+        if self.index.take_if(|(id, _)| *id != table.snapshot_id()).is_some() {
+            self.index_memory = None;
+        }
+        self.table = Some(table);
+    }
+}
+
 pub(crate) struct RunningSweep {
     pub(crate) task: AbortOnDropHandle<Result<usize, Fault>>,
     /// The time of its start, and the table's commit then.
@@ -84,5 +94,17 @@ impl Round<'_> {
                 .unwrap_or_default();
         }
         Ok(())
+    }
+}
+
+#[test]
+fn an_index_is_kept_only_with_its_own_snapshot() {
+    for (snapshot_id, is_kept) in [(None, true), (Some(1), false)] {
+        let index =
+            KeyIndex::of_deletes(&[], Arc::new(|| Err(std::io::ErrorKind::Unsupported.into()))).unwrap();
+        let mut cache = Cache { index: Some((snapshot_id, index)), ..Cache::default() };
+        let metadata = Arc::new(TableMetadata::new("id", "file:///orders", 0).unwrap());
+        cache.set_table(Table { metadata, file: None, manifests: Vec::new() });
+        assert_eq!(cache.index.is_some(), is_kept);
     }
 }

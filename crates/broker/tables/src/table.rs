@@ -109,7 +109,9 @@ impl Round<'_> {
                 load_manifests(host, store, unknown, |manifest| table.manifests.push(manifest)).await?;
             }
         }
-        Ok(Arc::clone(&self.cache.table.insert(table).metadata))
+        let metadata = Arc::clone(&table.metadata);
+        self.cache.set_table(table);
+        Ok(metadata)
     }
 
     async fn load_external(&self) -> Result<(TableMetadata, Option<String>), Fault> {

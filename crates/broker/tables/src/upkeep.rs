@@ -69,7 +69,7 @@ impl Round<'_> {
             &table.manifests,
             self.cache.index.as_ref().map(|(_, index)| index),
         );
-        let Some(last) = table.metadata.checkpoint()?.filter(|_| !replaced.is_empty()) else {
+        let Some(last) = table.metadata.checkpoint_to_keep()?.filter(|_| !replaced.is_empty()) else {
             return Ok(false);
         };
         let (slot, bytes_max, mut uploader) =

@@ -209,6 +209,11 @@ impl TableMetadata {
         }
     }
 
+    /// Returns the checkpoint for a commit without records. There is none after a rollback, which that commit would hide.
+    pub fn checkpoint_to_keep(&self) -> Result<Option<Checkpoint>, String> {
+        Ok(self.checkpoint()?.filter(|last| !self.is_rolled_back(last)))
+    }
+
     /// Returns the checkpoint that the current snapshot descends from, if that has not expired.
     #[must_use]
     pub fn checkpoint_of_snapshot(&self) -> Option<Checkpoint> {

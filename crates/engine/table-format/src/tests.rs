@@ -287,6 +287,10 @@ fn a_rollback_is_noticed_and_a_change_does_not_apply_after_another() {
     json["current-snapshot-id"] = first.current_snapshot().unwrap().snapshot_id.into();
     let rolled_back = TableMetadata::parse(json).unwrap();
     assert!(rolled_back.is_rolled_back(&lake.checkpoint()) && !lake.table.is_rolled_back(&lake.checkpoint()));
+    assert_eq!(
+        (rolled_back.checkpoint_to_keep(), lake.table.checkpoint_to_keep()),
+        (Ok(None), Ok(Some(lake.checkpoint())))
+    );
     assert_eq!(rolled_back.checkpoint_of_snapshot(), first.checkpoint().unwrap());
 }
 
