@@ -31,8 +31,9 @@ const WARN_AFTER: Duration = Duration::from_secs(30);
 const ERROR_CHARS_MAX: usize = 1_000;
 
 pub(crate) async fn run(runner: Arc<Runner>) {
+    let now = Instant::now();
     let mut schedule =
-        Schedule { swept: (Instant::now(), None), resumes_at: Instant::now(), is_compaction_due: false };
+        Schedule { swept: (now, None), expired_at: now, resumes_at: now, is_compaction_due: false };
     let (mut cache, mut backoff, mut failing_since, mut is_doubtful) =
         (Cache::default(), BACKOFF_MIN, None, false);
     loop {

@@ -65,6 +65,8 @@ pub(crate) struct RunningSweep {
 pub(crate) struct Schedule {
     /// The time of the last sweep or of the takeover, and the table's commit then.
     pub(crate) swept: (Instant, Option<u64>),
+    /// When snapshots last had a chance to expire, or the time of the takeover.
+    pub(crate) expired_at: Instant,
     /// Maintenance has failed, and rests until then.
     pub(crate) resumes_at: Instant,
     /// Whether files may be left to compact. Compaction then continues in the next round, even if the topic is idle.

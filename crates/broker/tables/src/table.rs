@@ -202,7 +202,10 @@ impl Round<'_> {
                 base.metadata.earlier_files().find(|file| !listed.contains(file)).map(str::to_owned);
             self.cache.table = Some(next);
             self.keep_index(index);
-            self.store_state(self.with_table(state)).await?;
+            let state = self.with_table(state);
+            // The index that counts the deleted rows may not be loaded.
+            let totals = if change.is_empty() { self.state.totals } else { state.totals };
+            self.store_state(TableState { totals, ..state }).await?;
             self.cache.is_proven = true;
             tracing::debug!(table = self.runner.name, commit = change.checkpoint.commit, offsets = ?self.state.offsets, "committed to a table");
             if let Some(file) = unlisted.filter(|file| {

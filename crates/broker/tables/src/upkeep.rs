@@ -1,4 +1,4 @@
-//! The owner's work besides appending: compaction, and deleting garbage.
+//! The owner's work besides appending: compaction, expiring snapshots, and deleting garbage.
 //!
 //! Compaction runs between the owner's commits, because a task of its own could lose every race with them.
 
@@ -7,8 +7,9 @@ use std::time::Duration;
 
 use config::table::TableSettings;
 use model::clamp;
+use node::clock;
 use supervisor::Task;
-use table_format::maintenance::files_to_compact;
+use table_format::maintenance::{files_to_compact, is_expiry_due};
 use table_format::{Attempt, Change, Content, Sink};
 use tokio::time::Instant;
 use tokio_util::task::AbortOnDropHandle;
@@ -27,7 +28,7 @@ const SWEEPS_PER_RETENTION: u32 = 8;
 const SWEEP_INTERVAL_MIN: Duration = Duration::from_secs(1);
 
 impl Round<'_> {
-    /// Compacts and sweeps as far as it is due. A failure does not hold up the records.
+    /// Expires, compacts and sweeps as far as it is due. A failure does not hold up the records.
     pub(crate) async fn maintain(
         &mut self,
         settings: &TableSettings,
@@ -35,10 +36,18 @@ impl Round<'_> {
         has_changed: bool,
     ) {
         schedule.is_compaction_due |= has_changed;
-        if self.cache.table.is_none() || Instant::now() < schedule.resumes_at {
+        if has_changed {
+            schedule.expired_at = Instant::now();
+        }
+        let has_been_idle = schedule.expired_at.elapsed() >= sweep_interval(settings.snapshot_retention_ms);
+        if self.cache.table.is_none() && !has_been_idle || Instant::now() < schedule.resumes_at {
             return;
         }
         let maintained = async {
+            if has_been_idle {
+                Box::pin(self.expire(settings.snapshot_retention_ms)).await?;
+                schedule.expired_at = Instant::now();
+            }
             for _ in 0..COMPACTIONS_PER_ROUND {
                 schedule.is_compaction_due =
                     schedule.is_compaction_due && Box::pin(self.compact(settings)).await?;
@@ -59,6 +68,16 @@ impl Round<'_> {
         tracing::debug!(table = self.runner.name, error, "failed to maintain a table; will retry");
         self.runner.note(kind, Some(format!("maintenance has failed: {error}")));
         schedule.resumes_at = Instant::now() + RETRY_DELAY;
+    }
+
+    /// Commits a snapshot without a change if others are due to expire, which they do only with a commit.
+    async fn expire(&mut self, retention_ms: i64) -> Result<(), Fault> {
+        let metadata = Box::pin(self.load()).await?;
+        let is_due = is_expiry_due(&metadata, clock::now().0, retention_ms);
+        let Some(last) = metadata.checkpoint_to_keep()?.filter(|_| is_due) else { return Ok(()) };
+        let change = Change::of_compaction(Sink::new(self.next_attempt(&metadata, last.commit)), &[], last);
+        let index = self.cache.index.take().map(|(_, index)| index);
+        Box::pin(self.commit(change, self.state.clone(), index, retention_ms)).await
     }
 
     /// Returns whether there was anything to compact.
@@ -157,8 +176,12 @@ impl Round<'_> {
 
 /// Returns whether to sweep at `commit`, if the last sweep was at commit `swept`, `elapsed` ago.
 fn is_sweep_due(swept: u64, commit: u64, elapsed: Duration, retention_ms: i64) -> bool {
-    let interval = (clamp::timeout(retention_ms) / SWEEPS_PER_RETENTION).max(SWEEP_INTERVAL_MIN);
-    commit / SWEEP_COMMITS > swept / SWEEP_COMMITS || commit > swept && elapsed >= interval
+    commit / SWEEP_COMMITS > swept / SWEEP_COMMITS
+        || commit > swept && elapsed >= sweep_interval(retention_ms)
+}
+
+fn sweep_interval(retention_ms: i64) -> Duration {
+    (clamp::timeout(retention_ms) / SWEEPS_PER_RETENTION).max(SWEEP_INTERVAL_MIN)
 }
 
 #[test]

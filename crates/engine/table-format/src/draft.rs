@@ -9,7 +9,7 @@ use crate::attempt::{Attempt, METADATA};
 use crate::checkpoint::Checkpoint;
 use crate::convert::Converter;
 use crate::evolution::Columns;
-use crate::maintenance::{expired_snapshots, manifests_to_rewrite};
+use crate::maintenance::{EXPIRY, expired_snapshots, manifests_to_rewrite};
 use crate::manifest::{Content, DataFile, FileInfo, Manifest, ManifestWriter, write_list};
 use crate::metadata::{COLUMN_KEYS, Commit, Snapshot, TableMetadata};
 use crate::partition::Specs;
@@ -63,6 +63,12 @@ impl Change {
             && last.as_ref().is_none_or(|last| !after.is_rolled_back(last))
             && (before.checkpoint(), before.columns(), before.specs().all)
                 == (Ok(last), after.columns(), after.specs().all)
+    }
+
+    /// Returns whether it changes nothing, so that its commit only expires snapshots.
+    #[must_use]
+    pub fn is_empty(&self) -> bool {
+        self.layout.is_none() && self.moved_from.is_none() && self.added.is_empty() && self.removed.is_empty()
     }
 
     fn operation(&self) -> &'static str {
@@ -211,6 +217,7 @@ impl Draft {
         self.snapshot
             .summary
             .extend((!change.gaps.is_empty()).then(|| ("ottla.gaps".to_owned(), change.gaps.join("; "))));
+        self.snapshot.summary.extend(change.is_empty().then(|| (EXPIRY.to_owned(), "true".to_owned())));
         let keys = serde_json::json!(self.columns.keys).to_string();
         properties.extend(
             (self.table.properties.get(COLUMN_KEYS) != Some(&keys)).then(|| (COLUMN_KEYS.to_owned(), keys)),

@@ -23,6 +23,8 @@ const DELETED_DIVISOR: u64 = 3;
 /// Limits for the history, which every commit of the built-in catalog writes again. A day of commits a minute apart fits.
 const SNAPSHOTS_MAX: usize = 2_000;
 const SUMMARY_BYTES_MAX: usize = 4 << 20;
+/// Marks the summary of a snapshot that has its parent's files, and was committed only to expire others.
+pub(crate) const EXPIRY: &str = "ottla.expiry";
 
 /// Returns the smallest items if they are worth merging into one of at most `bytes_max`. No item may be larger than the others together, so
 /// that each rewrite of a byte at least doubles its file.
@@ -163,6 +165,15 @@ pub(crate) fn expired_snapshots(table: &TableMetadata, now_ms: i64, retention_ms
         replaced_ms = snapshot.timestamp_ms;
     }
     expired
+}
+
+/// Returns whether a commit is worth making only to expire snapshots. Those with the current files do not count, or else each such commit
+/// would call for another.
+#[must_use]
+pub fn is_expiry_due(table: &TableMetadata, now_ms: i64, retention_ms: i64) -> bool {
+    let expired: HashSet<i64> = expired_snapshots(table, now_ms, retention_ms).into_iter().collect();
+    let mut outdated = table.ancestors().skip_while(|snapshot| snapshot.summary.contains_key(EXPIRY)).skip(1);
+    outdated.any(|snapshot| expired.contains(&snapshot.snapshot_id))
 }
 
 /// Finds the garbage among a table's files. The caller must [`keep`](Self::keep) every file that the metadata leads to.

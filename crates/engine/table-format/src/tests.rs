@@ -10,7 +10,7 @@ use schema_formats::Schema;
 use schema_formats::framing::SchemaId;
 use schema_formats::shape::{Member, Shape};
 
-use crate::maintenance::{Sweep, files_to_compact};
+use crate::maintenance::{Sweep, files_to_compact, is_expiry_due};
 use crate::*;
 
 const MINUTE_MS: i64 = 60_000;
@@ -292,6 +292,23 @@ fn a_rollback_is_noticed_and_a_change_does_not_apply_after_another() {
         (Ok(None), Ok(Some(lake.checkpoint())))
     );
     assert_eq!(rolled_back.checkpoint_of_snapshot(), first.checkpoint().unwrap());
+}
+
+#[test]
+fn an_idle_table_commits_until_only_its_current_rows_are_readable() {
+    let (mut lake, mut commits) = (Lake::new(true), Vec::new());
+    [(0, true), (1, true), (0, false)].into_iter().for_each(|record| lake.append(&[record]));
+    for minute in 4..100 {
+        lake.now_ms = minute * MINUTE_MS;
+        if is_expiry_due(&lake.table, lake.now_ms, RETENTION_MS) {
+            let change = Change::of_compaction(lake.sink(), &[], lake.checkpoint());
+            lake.commit(change);
+            commits.push(minute);
+        }
+    }
+    lake.sweep();
+    assert_eq!((commits, lake.table.snapshots[0].sequence_number), (vec![23, 24], 3));
+    assert_eq!(live_keys(&mut lake.index().unwrap()), [1].into());
 }
 
 #[test]
