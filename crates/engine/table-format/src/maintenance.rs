@@ -147,16 +147,12 @@ fn choose_in_partition<'a>(
     if chosen.is_empty() && deletes.len() < MERGED_MIN { Vec::new() } else { [chosen, deletes].concat() }
 }
 
-fn may_collect(table: &TableMetadata) -> bool {
-    table.properties.get("gc.enabled").is_none_or(|value| !value.eq_ignore_ascii_case("false"))
-}
-
 /// Returns the snapshots that the next commit removes. A snapshot's age counts from its successor, because queries use it until then.
 pub(crate) fn expired_snapshots(table: &TableMetadata, now_ms: i64, retention_ms: i64) -> Vec<i64> {
     let named: HashSet<i64> =
         table.refs.values().filter_map(|reference| reference["snapshot-id"].as_i64()).collect();
     let (mut replaced_ms, mut bytes, mut expired) = (now_ms, 0, Vec::new());
-    for (newer, snapshot) in (1..).zip(table.ancestors().filter(|_| may_collect(table))) {
+    for (newer, snapshot) in (1..).zip(table.ancestors().filter(|_| table.may_collect())) {
         bytes += snapshot.summary.values().map(String::len).sum::<usize>();
         let is_due = now_ms.saturating_sub(replaced_ms) > retention_ms
             || newer >= SNAPSHOTS_MAX
@@ -189,7 +185,7 @@ impl Sweep {
     #[must_use]
     pub fn new(table: &TableMetadata, urls: Vec<String>, kept_attempts: u64) -> Self {
         let committed =
-            table.checkpoint().ok().flatten().filter(|_| may_collect(table)).map_or(0, |last| last.commit);
+            table.checkpoint().ok().flatten().filter(|_| table.may_collect()).map_or(0, |last| last.commit);
         let (mut garbage, mut others) = (BTreeMap::new(), HashSet::new());
         for url in urls {
             match Attempt::of_file(&url) {

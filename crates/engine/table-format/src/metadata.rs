@@ -16,6 +16,9 @@ pub(crate) const OFFSET_COLUMN: &str = "_kafka_offset";
 const TABLE_ID: &str = "ottla.table-id";
 /// The property with [`Columns::keys`].
 pub(crate) const COLUMN_KEYS: &str = "ottla.column-keys";
+/// The properties with which an external catalog deletes the metadata files that a table does not list.
+const DELETES_METADATA: &str = "write.metadata.delete-after-commit.enabled";
+const LISTED_METADATA: &str = "write.metadata.previous-versions-max";
 const MAIN: &str = "main";
 /// Earlier metadata files that are listed, and therefore kept.
 const METADATA_LOG_MAX: usize = 10;
@@ -298,11 +301,26 @@ impl TableMetadata {
         let moved = json!({ "action": "set-snapshot-ref", "ref-name": MAIN, "type": "branch", "snapshot-id": commit.snapshot.snapshot_id });
         main.extend(moved.as_object().cloned().unwrap_or_default());
         updates.extend([json!({ "action": "add-snapshot", "snapshot": commit.snapshot }), main.into()]);
-        updates.push(json!({ "action": "set-properties", "updates": commit.properties }));
+        let properties: BTreeMap<_, _> = self.cleanup_properties().chain(commit.properties.clone()).collect();
+        updates.push(json!({ "action": "set-properties", "updates": properties }));
         // Older catalogs accept only one id in each.
         updates.extend(
             commit.expired.iter().map(|id| json!({ "action": "remove-snapshots", "snapshot-ids": [id] })),
         );
         json!({ "requirements": requirements, "updates": updates })
+    }
+
+    /// Returns the properties that make an external catalog delete old metadata files, unless the table's users have decided on that.
+    fn cleanup_properties(&self) -> impl Iterator<Item = (String, String)> {
+        let is_wanted = self.may_collect() && !self.properties.contains_key(DELETES_METADATA);
+        [(DELETES_METADATA, true.to_string()), (LISTED_METADATA, METADATA_LOG_MAX.to_string())]
+            .into_iter()
+            .filter(move |(key, _)| is_wanted && !self.properties.contains_key(*key))
+            .map(|(key, value)| (key.to_owned(), value))
+    }
+
+    /// Returns whether the table lets its unused files be deleted.
+    pub(crate) fn may_collect(&self) -> bool {
+        self.properties.get("gc.enabled").is_none_or(|value| !value.eq_ignore_ascii_case("false"))
     }
 }

@@ -312,6 +312,31 @@ fn an_idle_table_commits_until_only_its_current_rows_are_readable() {
 }
 
 #[test]
+fn an_external_catalog_deletes_old_metadata_unless_the_table_says_otherwise() {
+    let keys = ["write.metadata.delete-after-commit.enabled", "write.metadata.previous-versions-max"];
+    let mut lake = Lake::new(false);
+    let change = Arc::new(lake.convert(&[(0, true)]));
+    let commit = Draft::new(Arc::clone(&lake.table), &[], change, 0, 2).unwrap().finish(0).unwrap().commit;
+    for (key, value, expected) in [
+        ("owner", "ada", [Some("true"), Some("10")]),
+        (keys[1], "50", [Some("true"), None]),
+        (keys[0], "false", [None, None]),
+        ("gc.enabled", "false", [None, None]),
+    ] {
+        let mut table = TableMetadata::clone(&lake.table);
+        table.properties.insert(key.to_owned(), value.to_owned());
+        let request = table.commit_request(&commit);
+        let set = request["updates"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .find(|it| it["action"] == "set-properties")
+            .unwrap();
+        assert_eq!(keys.map(|key| set["updates"][key].as_str()), expected, "{key}");
+    }
+}
+
+#[test]
 fn a_cut_manifest_is_an_error() {
     let mut lake = Lake::new(false);
     lake.append(&[(0, true)]);
