@@ -4,14 +4,31 @@ use table_format::{Batch, Content, Converter, FileInfo, IncompleteBatch, KeyInde
 
 use crate::disk;
 use crate::fault::Fault;
-use crate::round::Round;
+use crate::index_memory::IndexMemory;
+use crate::resources::Resources;
+use crate::round::{Cache, Round};
 use crate::scan::{Part, Scan};
 use crate::uploader::Uploader;
+
+impl Cache {
+    /// Moves the keys of an index that exceeds its share of the memory to scratch files. If that fails, the next round rebuilds it.
+    pub(crate) async fn shrink_index(&mut self, resources: &Resources) {
+        let is_too_large = self.index_memory.as_ref().is_some_and(IndexMemory::exceeds_share);
+        let Some((snapshot_id, mut index)) = self.index.take_if(|_| is_too_large) else { return };
+        if let Ok(mut index) = resources.compute(move || index.release_memory().map(|()| index)).await
+            && resources.indexes.fit(&mut self.index_memory, &mut index).is_ok()
+        {
+            self.index = Some((snapshot_id, index));
+        } else {
+            self.index_memory = None;
+        }
+    }
+}
 
 impl Round<'_> {
     /// Accounts for the index's memory, and tells it how much it may take.
     pub(crate) fn fit_index(&mut self, index: Option<&mut KeyIndex>) -> Result<(), Fault> {
-        index.map_or(Ok(()), |index| self.host.resources.fit_index(&mut self.cache.index_memory, index))
+        index.map_or(Ok(()), |index| self.host.resources.indexes.fit(&mut self.cache.index_memory, index))
     }
 
     /// Caches the index of the cached table.

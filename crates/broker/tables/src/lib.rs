@@ -21,6 +21,7 @@ mod fault;
 mod fetched;
 mod history;
 mod host;
+mod index_memory;
 mod indexing;
 mod monitoring;
 mod owner;

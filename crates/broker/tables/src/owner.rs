@@ -36,6 +36,7 @@ pub(crate) async fn run(runner: Arc<Runner>) {
         Schedule { swept: (now, None), expired_at: now, resumes_at: now, is_compaction_due: false };
     let (mut cache, mut backoff, mut failing_since, mut is_doubtful) =
         (Cache::default(), BACKOFF_MIN, None, false);
+    let mut shortage = runner.host.resources.indexes.shortage.subscribe();
     loop {
         let started = Instant::now();
         let outcome = Box::pin(round(&runner, &mut cache, &mut schedule, is_doubtful)).await;
@@ -67,7 +68,13 @@ pub(crate) async fn run(runner: Arc<Runner>) {
             }
         };
         sleep(PAUSE_MIN).await;
-        drop(timeout_at(next, runner.wake.notified()).await);
+        loop {
+            tokio::select! {
+                biased;
+                _ = timeout_at(next, runner.wake.notified()) => break,
+                Ok(()) = shortage.changed() => cache.shrink_index(&runner.host.resources).await,
+            }
+        }
     }
 }
 

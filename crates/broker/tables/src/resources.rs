@@ -4,16 +4,14 @@
 //! against the budget's share for remote reads, and takes at most half of that.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
 
 use config::keys;
 use network::file_work;
 use network::memory::{Account, Kind, Reservation};
 use node::Node;
-use table_format::KeyIndex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-use crate::fault::Fault;
+use crate::index_memory::IndexBudget;
 
 /// Limit for a metadata file, manifest or manifest list.
 pub(crate) const FILE_BYTES_MAX: u64 = 64 << 20;
@@ -30,25 +28,12 @@ pub(crate) struct Resources {
     slots: Arc<Semaphore>,
     slot_bytes: usize,
     cores: Arc<Semaphore>,
-    index_bytes: Arc<AtomicUsize>,
-    index_bytes_max: usize,
+    pub(crate) indexes: Arc<IndexBudget>,
 }
 
 pub(crate) struct Slot {
     _memory: Reservation,
     _permit: Option<OwnedSemaphorePermit>,
-}
-
-/// The memory of one index.
-pub(crate) struct IndexMemory {
-    reservation: Reservation,
-    total: Arc<AtomicUsize>,
-}
-
-impl Drop for IndexMemory {
-    fn drop(&mut self) {
-        self.total.fetch_sub(self.reservation.bytes(), Ordering::Relaxed);
-    }
 }
 
 impl Resources {
@@ -65,8 +50,7 @@ impl Resources {
             slots: Arc::new(Semaphore::new(slots)),
             slot_bytes: half / slots,
             cores: Arc::new(Semaphore::new(cores)),
-            index_bytes: Arc::default(),
-            index_bytes_max: half,
+            indexes: IndexBudget::new(Account::new(budget), half),
         }
     }
 
@@ -86,32 +70,5 @@ impl Resources {
     pub(crate) async fn compute<T: Send + 'static>(&self, work: impl FnOnce() -> T + Send + 'static) -> T {
         let core = Arc::clone(&self.cores).acquire_owned().await;
         file_work::run(move || (work(), core).0).await
-    }
-
-    /// Replaces `memory` by that of `index`, and limits it to a share that leaves room for the others.
-    pub(crate) fn fit_index(
-        &self,
-        memory: &mut Option<IndexMemory>,
-        index: &mut KeyIndex,
-    ) -> Result<(), Fault> {
-        *memory = None;
-        let bytes = index.memory_bytes();
-        let others = self.index_bytes.fetch_add(bytes, Ordering::Relaxed);
-        let reservation = self.account.reservation(Kind::RemoteReads).with_allocated(bytes);
-        *memory = Some(IndexMemory { reservation, total: Arc::clone(&self.index_bytes) });
-        let (left, indexes) =
-            (self.index_bytes_max.saturating_sub(others), Arc::strong_count(&self.index_bytes) - 1);
-        index.limit_memory((left / 4 * 3).min(self.index_bytes_max / indexes));
-        if others + bytes <= self.index_bytes_max {
-            return Ok(());
-        }
-        Err(Fault::Stop(format!(
-            "the index of its {} rows needs {} KiB, and this broker has {} KiB left for indexes; raise {}, and {} to 16 times that",
-            index.rows(),
-            bytes >> 10,
-            left >> 10,
-            keys::OTTLA_TABLE_MEMORY_BYTES,
-            keys::OTTLA_MEMORY_BUDGET_BYTES,
-        )))
     }
 }

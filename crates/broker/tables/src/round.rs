@@ -10,7 +10,7 @@ use tokio_util::task::AbortOnDropHandle;
 
 use crate::fault::Fault;
 use crate::host::Host;
-use crate::resources::IndexMemory;
+use crate::index_memory::IndexMemory;
 use crate::runner::Runner;
 
 #[derive(Clone)]

@@ -136,6 +136,17 @@ impl KeyIndex {
         self.keys.memory_bytes() + self.position_bytes()
     }
 
+    /// Returns the part of its memory that cannot move to scratch files.
+    #[must_use]
+    pub fn fixed_bytes(&self) -> usize {
+        self.keys.fence_bytes() + self.position_bytes()
+    }
+
+    /// Moves all keys to scratch files.
+    pub fn release_memory(&mut self) -> Result<(), String> {
+        self.keys.release_memory()
+    }
+
     fn position_bytes(&self) -> usize {
         self.files.values().map(|file| (file.deleted.0.capacity() + file.unwritten.0.capacity()) * 8).sum()
     }

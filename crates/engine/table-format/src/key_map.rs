@@ -167,7 +167,7 @@ impl KeyMap {
         self.recent.allocation_size() + self.fence_bytes()
     }
 
-    fn fence_bytes(&self) -> usize {
+    pub(crate) fn fence_bytes(&self) -> usize {
         self.runs.iter().map(|run| size_of_val(&run.fences[..])).sum()
     }
 
@@ -213,8 +213,16 @@ impl KeyMap {
         (self.recent, self.runs) = Default::default();
     }
 
+    /// Moves all keys to the scratch files.
+    pub(crate) fn release_memory(&mut self) -> Result<(), String> {
+        self.spill().map_err(failed)
+    }
+
     fn spill(&mut self) -> io::Result<()> {
         let recent = std::mem::take(&mut self.recent);
+        if recent.is_empty() {
+            return Ok(());
+        }
         // A sixteenth at a time, so that sorting needs little memory.
         let sorted = (0..16).flat_map(|prefix| {
             let part = recent.iter().filter(|(hash, _)| hash[0] >> 4 == prefix);
