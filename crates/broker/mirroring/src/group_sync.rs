@@ -99,10 +99,7 @@ pub(crate) async fn sync_now(running: &Running) -> Result<Coverage, String> {
     };
     let round = timeout(SYNC_TIMEOUT, finished).await.ok().flatten();
     round.map_or_else(
-        || {
-            Err("group offsets are waiting for records or transaction markers that are not copied yet"
-                .to_owned())
-        },
+        || Err(format!("group offsets are waiting for {}", running.groups.lock().awaited)),
         |(_, result)| result,
     )
 }
@@ -113,6 +110,7 @@ async fn round(
     started: Instant,
 ) -> Result<Coverage, String> {
     let source = &definition.source;
+    running.groups.lock().awaited = "the source to list its groups and offsets";
     let upstream = mirrors::describe(&source.groups, None).await;
     let listed = listing::list(definition).await?;
     create_offsets_topic(running, &listed).await?;
@@ -132,7 +130,9 @@ async fn round(
     handover::note_listing(running, &image, active.clone()).await;
     let upstream_age = note_upstream(running, &mut point, upstream);
     point.set_ends(read_ends(source, &point).await?);
+    running.groups.lock().awaited = "records or transaction markers that are not copied yet";
     let covered = await_copy(running, definition, &mut point).await?;
+    running.groups.lock().awaited = "this cluster's coordinators";
 
     let mut coverage = Coverage { shards: shards.into_iter().collect(), ..Coverage::default() };
     let (settled, problems) = commit_all(running, &image, &point, &covered, &own, &mut coverage).await;

@@ -96,6 +96,8 @@ pub(crate) struct GroupState {
     /// Groups whose final offsets are here.
     pub(crate) handed_over: BTreeSet<Arc<str>>,
     pub(crate) recovery_point: Option<ReachedPoint>,
+    /// What the present round of the group sync waits for.
+    pub(crate) awaited: &'static str,
 }
 
 /// The recovery point of this broker's groups.
