@@ -12,7 +12,7 @@ use node::newest_image::newest_image;
 use node::topics::SCHEMAS;
 use protocol::mirroring::operation;
 
-pub(crate) use create::{fence, planned_omissions};
+pub(crate) use create::{creation_warnings, fence};
 
 use crate::decide::{refusal, unknown};
 use crate::discovery::discover;

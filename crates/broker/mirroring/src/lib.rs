@@ -35,6 +35,7 @@ mod reclaim;
 mod report;
 mod running;
 mod screening;
+mod send_buffer;
 mod settings;
 mod source;
 mod source_api;

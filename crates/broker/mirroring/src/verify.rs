@@ -12,7 +12,7 @@ use node::Node;
 
 pub(crate) use records::check_first_copies;
 
-use crate::commands::planned_omissions;
+use crate::commands::creation_warnings;
 use crate::decide::{refusal, unknown};
 use crate::discovery::discover;
 use crate::lead::promotion::sync_all_groups;
@@ -38,7 +38,7 @@ pub(crate) async fn verify(
             warnings.map(|differences| Verified { differences, ..Verified::default() })
         }
         Verify::PlannedOmissions { mirror, connection, settings } => {
-            let differences = Box::pin(planned_omissions(node, &mirror, connection, settings)).await?;
+            let differences = Box::pin(creation_warnings(node, &mirror, connection, settings)).await?;
             Ok(Verified { differences, ..Verified::default() })
         }
         Verify::Records { topic, partition, from, until } => {

@@ -112,7 +112,8 @@ pub enum Verify {
     Records { topic: String, partition: i32, from: i64, until: Option<i64> },
     /// Lists the warnings about access rules that the mirror leaves out. `Metadata` reports those that an operator must resolve.
     Omissions { mirror: String },
-    /// Summarizes all access rules that a mirror with this source and these settings leaves out. The mirror need not exist.
+    /// Summarizes all access rules that a mirror with this source and these settings leaves out, and warns if the source limits
+    /// its rate. The mirror need not exist.
     PlannedOmissions { mirror: String, connection: Connection, settings: BTreeMap<String, String> },
 }
 

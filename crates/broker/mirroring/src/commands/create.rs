@@ -21,6 +21,7 @@ use crate::objects::KINDS;
 use crate::omissions::SUMMARY_NAMES_MAX;
 use crate::ownership::Ownership;
 use crate::running::Running;
+use crate::send_buffer;
 use crate::settings::{Kind, MirrorSettings, check_name};
 use crate::source::Source;
 use crate::source_api::Fence;
@@ -172,8 +173,8 @@ pub(super) async fn create(
     calls::update(node, Update { mirror: name.to_owned(), mirror_id, dry_run, change }).await.map(|_| names)
 }
 
-/// Summarizes the access rules that a mirror with these settings leaves out. Neither it nor its topics need to exist.
-pub(crate) async fn planned_omissions(
+/// Returns the warnings for a new mirror with these settings. Neither it nor its topics need to exist.
+pub(crate) async fn creation_warnings(
     node: &Node,
     name: &str,
     connection: Connection,
@@ -182,15 +183,27 @@ pub(crate) async fn planned_omissions(
     check_name(name)?;
     stored.retain(|_, value| !value.is_empty());
     let settings = MirrorSettings::parse(&stored)?;
+    let source = connect(node, name, connection).await?;
+    let mut warnings = Box::pin(planned_omissions(node, name, &source, &settings)).await?;
+    warnings.extend(Box::pin(send_buffer::warning(&source.admin)).await);
+    Ok(warnings)
+}
+
+/// Summarizes the access rules that a mirror leaves out.
+async fn planned_omissions(
+    node: &Node,
+    name: &str,
+    source: &Source,
+    settings: &MirrorSettings,
+) -> Result<Vec<String>, ApiError> {
     if !settings.copies(Kind::Acls) {
         return Ok(Vec::new());
     }
-    let source = connect(node, name, connection).await?;
     let listed = access::list(&source.admin, Kind::Acls).await.map_err(|error| unusable(&error))?;
     let Some(objects) = listed else { return Ok(Vec::new()) };
-    let found = discover(node, name, &source, &settings).await.map_err(refusal)?;
+    let found = discover(node, name, source, settings).await.map_err(refusal)?;
     let (image, mirror) = (node.image(), Mirror::default());
-    let ownership = Ownership { image: &image, name, mirror: &mirror, settings: &settings, is_mutual: false };
+    let ownership = Ownership { image: &image, name, mirror: &mirror, settings, is_mutual: false };
     let mut screening = access::screening(node, &source.admin, ownership, &objects).await.map_err(refusal)?;
     screening.topics.extend(found.new.iter().map(|(_, name, _)| &**name));
     screening.topics.extend(found.failed_over.iter().map(|topic| &*topic.name));
