@@ -22,6 +22,24 @@ fn tiered_backlogs_are_downloaded_once_and_no_partition_starves() {
 
 #[test]
 #[ignore = "tier 2: needs python"]
+fn backlogs_in_a_distant_bucket_are_downloaded_once_in_few_requests() {
+    Tool::progress("tiered").arg("bucket").succeeds();
+}
+
+#[test]
+#[ignore = "tier 2: needs python"]
+fn a_distant_source_is_copied_once_and_requests_share_round_trips() {
+    Tool::progress("mirrors").succeeds();
+}
+
+#[test]
+#[ignore = "tier 2: needs python"]
+fn tables_in_a_distant_bucket_are_read_once_and_keep_committing() {
+    Tool::progress("tables").succeeds();
+}
+
+#[test]
+#[ignore = "tier 2: needs python"]
 fn doctor_reports_a_stalled_move() {
     Tool::progress("stalled_move").succeeds();
 }

@@ -16,6 +16,7 @@ Address = tuple[str, int]
 T = TypeVar("T")
 
 PRODUCE, METADATA, CREATE_TOPICS, DESCRIBE_QUORUM = 0, 3, 19, 55
+PRODUCE_VERSION = 7
 TOPIC_ALREADY_EXISTS = 36
 
 
@@ -67,11 +68,15 @@ def array(items: Iterable[bytes]) -> bytes:
     return struct.pack(">i", len(listed)) + b"".join(listed)
 
 
-def call(address: Address, key: int, version: int, body: bytes, seconds: float) -> Response | None:
+def request_frame(key: int, version: int, body: bytes) -> bytes:
     request = struct.pack(">hhi", key, version, 1) + string("faults") + body
+    return struct.pack(">i", len(request)) + request
+
+
+def call(address: Address, key: int, version: int, body: bytes, seconds: float) -> Response | None:
     try:
         with socket.create_connection(address, timeout=seconds) as connection, connection.makefile("rb") as stream:
-            connection.sendall(struct.pack(">i", len(request)) + request)
+            connection.sendall(request_frame(key, version, body))
             length = int.from_bytes(stream.read(4))
             frame = stream.read(length)
     except OSError:
@@ -124,15 +129,24 @@ def create_topic(address: Address, topic: str, replicas: list[list[int]], config
     return response.take("h")[0]
 
 
-def produce(address: Address, topic: str, partition: int, seconds: float) -> int | None:
-    """Sends one record with acks=all, and returns the error code."""
+def produce_request(topic: str, partition: int, seconds: float, acks: int = -1, producer: tuple[int, int, int] = (-1, -1, -1)) -> bytes:
+    """Returns the body of a request with one record. `producer` has an id, an epoch and a sequence number."""
     record = b"\0\0\0\1\2x\0"
     now = int(time.time() * 1000)
-    checked = struct.pack(">hiqqqhii", 0, 0, now, now, -1, -1, -1, 1) + bytes([2 * len(record)]) + record
+    checked = struct.pack(">hiqqqhii", 0, 0, now, now, *producer, 1) + bytes([2 * len(record)]) + record
     batch = struct.pack(">qiibI", 0, len(checked) + 9, -1, 2, crc32c.crc32c(checked)) + checked
     topics = array([string(topic) + array([struct.pack(">ii", partition, len(batch)) + batch])])
-    response = call(address, PRODUCE, 7, struct.pack(">hhi", -1, -1, int(seconds * 1000)) + topics, seconds + 0.5)
-    if response is None:
-        return None
+    return struct.pack(">hhi", -1, acks, int(seconds * 1000)) + topics
+
+
+def produce_result(response: Response) -> tuple[int, int]:
+    """Returns the error code and the offset."""
     response.take("i"), response.string()
-    return response.take("iih")[2]
+    _, _, code, offset = response.take("iihq")
+    return code, offset
+
+
+def produce(address: Address, topic: str, partition: int, seconds: float) -> int | None:
+    """Sends one record with acks=all, and returns the error code."""
+    response = call(address, PRODUCE, PRODUCE_VERSION, produce_request(topic, partition, seconds), seconds + 0.5)
+    return produce_result(response)[0] if response else None

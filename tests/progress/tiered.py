@@ -1,20 +1,38 @@
-"""Backlogs in remote storage. The store is a directory, so the broker's reads are its downloads."""
+"""Backlogs in remote storage. The store is a directory, so the broker's reads are its downloads. With the argument `bucket`, it is a distant bucket."""
 
+import math
+import sys
 from collections.abc import Callable
 from functools import partial
 
 from ..faults.nodes import Cluster, until
+from .bucket import Bucket
 from .transfers import COST_MAX, MB, Backlog, costing, log_bytes, ottla, restart
 
-TOPIC_CONFIG = {"remote.storage.enable": "true", "segment.bytes": 16 * MB}
+SEGMENT_BYTES = 16 * MB
+# A consumer asks for a megabyte of a partition. Each segment also has indexes, and a last part.
+REQUEST_BYTES_MIN, REQUESTS_PER_SEGMENT = MB // 2, 3
+TOPIC_CONFIG = {"remote.storage.enable": "true", "segment.bytes": SEGMENT_BYTES}
 # Only for uploading the backlogs. They are read with the defaults.
 FAST_UPLOADS = {"remote.log.manager.task.interval.ms": 500, "log.retention.check.interval.ms": 500, "log.initial.task.delay.ms": 0}
 
 
-def main() -> None:
+def check(what: str, backlog: Backlog, read: Callable[[], None], bucket: Bucket | None) -> None:
+    if not bucket:
+        with costing(what, backlog.cluster, 0, backlog.size, COST_MAX):
+            return read()
+    # A partition's turn depends on when its download ends.
+    backlog.checks_turns = False
+    bucket.reads.clear()
+    read()
+    segments = backlog.partitions * math.ceil(backlog.size / backlog.partitions / SEGMENT_BYTES)
+    bucket.check_reads(what, backlog.size, COST_MAX, backlog.size // REQUEST_BYTES_MIN + segments * REQUESTS_PER_SEGMENT)
+
+
+def main(bucket: Bucket | None) -> None:
     cluster = Cluster()
     (store := cluster.dir / "store").mkdir()
-    tiering: dict[str, object] = {"remote.log.storage.system.enable": "true", "ottla.remote.storage": f"file://{store}"}
+    tiering: dict[str, object] = {"remote.log.storage.system.enable": "true", "ottla.remote.storage": bucket.url if bucket else f"file://{store}"}
     cluster.config = tiering | FAST_UPLOADS
     with cluster:
         # One batch of each of the many partitions is more than the broker caches.
@@ -29,9 +47,8 @@ def main() -> None:
             readers: dict[str, Callable[[], None]] = {"consumed": backlog.consume, "shared": partial(backlog.share, backlog.topic), "under a quota": backlog.consume_under_quota}
             for what, read in readers.items():
                 restart(cluster)
-                with costing(f"{backlog.partitions} partitions, {what}", cluster, 0, backlog.size, COST_MAX):
-                    read()
+                check(f"{backlog.partitions} partitions, {what}", backlog, read, bucket)
 
 
 if __name__ == "__main__":
-    main()
+    main(Bucket() if sys.argv[1:] == ["bucket"] else None)

@@ -78,6 +78,7 @@ class Backlog:
     partitions: int
     # Bytes of the committed values.
     size: int
+    checks_turns: bool = True
 
     @property
     def records_per_partition(self) -> int:
@@ -142,7 +143,7 @@ class Backlog:
                 assert record.error() is None and partition is not None and offset is not None, record.error()
                 assert offset > offsets[partition] and record.value() == VALUE, f"unexpected record {offset} of partition {partition}"
                 longest_wait = max(longest_wait, total - served_at[partition])
-                assert longest_wait <= wait_max, f"partition {partition} waited for {longest_wait} records; delivered: {counts}"
+                assert longest_wait <= wait_max or not self.checks_turns, f"partition {partition} waited for {longest_wait} records; delivered: {counts}"
                 total += 1
                 counts[partition] += 1
                 served_at[partition], offsets[partition] = total, offset
