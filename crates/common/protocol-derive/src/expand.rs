@@ -280,7 +280,7 @@ impl Field<'_> {
 
     fn visit_error_codes(&self) -> TokenStream {
         let name = self.name;
-        if name == "error_code" {
+        if name == "error_code" || name == "partition_error_code" {
             quote!(seen(self.#name);)
         } else {
             quote!(crate::wire::Wire::visit_error_codes(&self.#name, seen);)
