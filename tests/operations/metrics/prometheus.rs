@@ -89,7 +89,10 @@ fn prometheus_scrapes_evaluates_every_rule_and_fills_the_panels() {
     until("it has scraped a few times", || {
         value("count_over_time(up[1m])").is_some_and(|count| count.parse::<f64>().unwrap() >= 4.0)
     });
-    assert_eq!(value("kafka_brokers{kafka_cluster=\"test\"}").as_deref(), Some("1"));
+    // A scrape that takes over a second fails, and hides the series until the next one.
+    until("a scrape has succeeded", || {
+        value("kafka_brokers{kafka_cluster=\"test\"}").as_deref() == Some("1")
+    });
     let is_evaluated = || {
         let rules = ask(address, "/api/v1/rules");
         let groups = rules["groups"].as_array().unwrap().clone();
