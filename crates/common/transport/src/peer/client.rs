@@ -296,7 +296,8 @@ async fn within<T>(
         let deadline = connection.deadline(timeouts);
         match timeout_at(deadline, work.as_mut()).await {
             Ok(done) => {
-                return done.map_err(|reason| PeerError::Disconnected { address: address.to_owned(), reason });
+                return done
+                    .map_err(|reason| PeerError::Disconnected { address: address.to_owned(), reason });
             }
             Err(_) if connection.deadline(timeouts) > deadline => {}
             Err(_) => {
