@@ -9,7 +9,7 @@ pub(crate) fn record(groups: &Groups) {
     let clients = &groups.node.metrics.clients;
     for departure in groups.coordinator.rebalances().take_departures() {
         let (is_last, is_evicted) = (departure.members == 1, departure.eviction.is_some());
-        // Nobody waits for a job that ends, nor for a worker that leaves a queue.
+        // A graceful departure pauses no other consumer if the member was the last, or was in a share group.
         if (is_evicted || !(is_last || departure.is_share))
             && let Some(address) = address(&departure.client_host)
         {

@@ -96,7 +96,7 @@ pub(crate) struct GroupState {
     /// Groups whose final offsets are here.
     pub(crate) handed_over: BTreeSet<Arc<str>>,
     pub(crate) recovery_point: Option<ReachedPoint>,
-    /// What the present round of the group sync waits for.
+    /// The step that the current group sync is waiting for, as text for its timeout error.
     pub(crate) awaited: &'static str,
 }
 

@@ -18,7 +18,7 @@ pub const RECENT_S: u32 = 600;
 /// The length of the intervals in which rates are counted.
 pub const INTERVAL_S: u32 = 20;
 
-/// What tells one client from another. Processes on one host that share a user and a client id count as one.
+/// The key of a client. Processes on one host that share a user and a client id count as one.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Identity {
     pub address: IpAddr,

@@ -2,7 +2,7 @@
 //!
 //! | Module | Evidence | Gathered by |
 //! |---|---|---|
-//! | [`clients`] | Who is connected, what they move, and what goes wrong for them | Every broker, as it handles requests |
+//! | [`clients`] | Each client's connections, traffic and errors | Every broker, as it handles requests |
 //! | [`progress`] | The state of each partition of a group | The group's coordinator, from samples of its offsets |
 //! | [`resources`] | Disks, connection limits, certificates and throttles | Every broker, from samples |
 //!

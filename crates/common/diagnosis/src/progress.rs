@@ -32,7 +32,7 @@ pub enum State {
     Uncommitted,
     #[default]
     Reading,
-    /// Nobody reads, as between two runs of a batch job.
+    /// No consumer is active, as between two runs of a batch job.
     Idle,
     /// The group's members subscribe to other topics.
     Unsubscribed,

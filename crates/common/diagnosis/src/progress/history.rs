@@ -135,7 +135,7 @@ impl History {
         if has_moved || resumes || sample.records == 0 {
             self.waiting_since = None;
         }
-        // The time during which nobody read is not held against a consumer that starts. Nor are the rates before a first commit or a rewind.
+        // Measure the delay and the rates anew when a consumer starts, commits for the first time, or rewinds.
         if resumes || (has_moved && (last.committed.is_none() || sample.committed < last.committed)) {
             (self.goal, self.previous_delay_ms, self.periods) = (None, 0, [sample.point(); 2]);
             (self.on_time_since, self.is_service) = (now, false);
@@ -180,11 +180,11 @@ impl History {
     /// |---|---|
     /// | The last members subscribed to other topics | unsubscribed |
     /// | Records, but no commit | uncommitted |
-    /// | Nobody reads, records are unread, and the last commit was over a day ago | stopped |
+    /// | No active consumer, records are unread, and the last commit was over a day ago | stopped |
     /// | The committed offset is below the log's start | lost |
     /// | Far behind, and the offset has outstayed the patience while the group had members | blocked at the last stable offset, else stuck |
     /// | Overdue, not catching up, and three quarters of the retention are used | expiring |
-    /// | Far behind, nobody reads, and it crashed, was a service, or was seen to leave old records unread | stopped |
+    /// | Far behind, no active consumer, and it crashed, was a service, or was seen to leave old records unread | stopped |
     /// | Far behind, and not catching up | behind |
     /// | Otherwise | reading or idle |
     #[must_use]

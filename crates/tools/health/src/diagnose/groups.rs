@@ -224,7 +224,7 @@ impl<'a> Rules<'a> {
         let predicate = format!("may lose records of {place} to retention {when}. {}", self.rates(partition));
         let finding =
             self.finding(checks::GROUP_RECORDS_EXPIRING, &predicate).with("TOPIC", &partition.topic);
-        // Nobody may need a group without members.
+        // A group without members may be unused.
         Finding {
             severity: if partition.owner.is_some() { finding.severity } else { Severity::Warning },
             ..finding
