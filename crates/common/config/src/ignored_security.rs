@@ -75,6 +75,7 @@ fn is_harmless(config: &Config, name: &str, value: &str) -> bool {
             value.eq_ignore_ascii_case("PLAINTEXT") || config.listeners().iter().any(is_served)
         }
         "sasl.mechanism" | "delegation.token.enable" => true,
+        "sasl.enabled" | "ssl.enabled" | "tls.enabled" => value.eq_ignore_ascii_case("false"),
         _ => false,
     }
 }
@@ -252,9 +253,12 @@ mod tests {
 
     #[test]
     fn variables_of_an_application_are_refused_only_in_a_container() {
-        for variable in
-            ["KAFKA_SASL_PASSWORD=sesame", "KAFKA_SECURITY_PROTOCOL=SASL_SSL", "KAFKA_ENABLE_ACLS=true"]
-        {
+        for variable in [
+            "KAFKA_SASL_PASSWORD=sesame",
+            "KAFKA_SECURITY_PROTOCOL=SASL_SSL",
+            "KAFKA_ENABLE_ACLS=true",
+            "KAFKA_SASL_ENABLED=true",
+        ] {
             assert!(load(variable, true).unwrap_err().contains("would have no effect"), "{variable}");
             assert_eq!(load(variable, false), Ok(()));
         }
@@ -275,6 +279,8 @@ mod tests {
             "KAFKA_CFG_SSL_KEYSTORE_LOCATION=/node.pem",
             "KAFKA_OTTLA_METRICS_SSL_LISTENER_NAME=METRICS\nKAFKA_LISTENER_NAME_METRICS_SSL_KEY_PASSWORD=a",
             "KAFKA_SSL_UNKNOWN=",
+            "KAFKA_SASL_ENABLED=false\nKAFKA_SSL_ENABLED=false\nKAFKA_TLS_ENABLED=FALSE",
+            "KAFKA_SSL_ENGINE_FACTORY_CLASS=org.apache.kafka.common.security.ssl.DefaultSslEngineFactory",
             "KAFKA_SECURITY_PROTOCOL=PLAINTEXT\nKAFKA_SASL_MECHANISM=PLAIN",
             "KAFKA_SECURITY_PROTOCOL=SSL",
             "KAFKA_LISTENER_NAME_OTHER_PLAIN_SASL_JAAS_CONFIG=a",

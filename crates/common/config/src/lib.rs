@@ -147,6 +147,7 @@ impl Config {
         }
         config.advice.extend(rules::advice(&config));
         config.advice.extend(exposure::advice(&config));
+        config.advice.extend(authorizer::advice(&config));
         config.advice.extend(tls::advice(&config));
         Ok(config)
     }

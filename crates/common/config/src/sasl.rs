@@ -21,6 +21,7 @@ const MESSAGE_BYTES_MAX: usize = 16 << 10;
 /// third.
 const GROUPS_TOKEN_BYTES_MAX: usize = 96 << 10;
 
+const PLAIN_HANDLER: &str = "org.apache.kafka.common.security.plain.internals.PlainServerCallbackHandler";
 const TOKEN_HANDLER: &str =
     "org.apache.kafka.common.security.oauthbearer.OAuthBearerValidatorCallbackHandler";
 
@@ -143,7 +144,8 @@ fn no_callback_handler(own: ListenerConfig<'_>, mechanism: Mechanism) -> Result<
     let handler = own.find_for_mechanism(mechanism.name(), keys::SASL_SERVER_CALLBACK_HANDLER_CLASS)?;
     match handler.text() {
         None | Some("") => Ok(()),
-        // Kafka's bundled handler is built in here.
+        // Kafka's bundled handlers are built in here.
+        Some(PLAIN_HANDLER) if mechanism == Mechanism::Plain => Ok(()),
         Some(TOKEN_HANDLER) if mechanism == Mechanism::OAuthBearer => Ok(()),
         Some(_) => Err(Problem::with_remedy(
             format!("{}: custom Java classes cannot be loaded", handler.source_label),
@@ -315,6 +317,18 @@ mod tests {
         assert_eq!(between(&[plain, ("sasl.mechanism.controller.protocol", "PLAIN")]), Ok(()));
         let keytab = format!("{LOGIN_MODULE} required useKeyTab=true principal=\"kafka/a\";");
         assert_eq!(between(&[plain, ("listener.name.c.gssapi.sasl.jaas.config", &keytab)]), Ok(()));
+    }
+
+    #[test]
+    fn kafkas_plain_handler_is_accepted_only_for_plain() {
+        let load = |mechanism: &str| {
+            let handler = format!(
+                "listener.name.clients.{mechanism}.sasl.server.callback.handler.class={PLAIN_HANDLER}"
+            );
+            sasl(&["sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-512", USERS, &handler])
+        };
+        assert_eq!(load("plain").unwrap().users.password("a"), Some("b"));
+        assert!(load("scram-sha-512").unwrap_err().contains("custom Java classes"));
     }
 
     #[test]

@@ -159,7 +159,7 @@ impl TlsConfig {
 fn no_engine_class(own: ListenerConfig<'_>) -> Result<(), Problem> {
     let class = own.find(keys::SSL_ENGINE_FACTORY_CLASS)?;
     match class.text() {
-        None | Some("") => Ok(()),
+        None | Some("" | "org.apache.kafka.common.security.ssl.DefaultSslEngineFactory") => Ok(()),
         Some(_) => Err(Problem::with_remedy(
             format!("{}: custom Java classes cannot be loaded", class.source_label),
             "remove it, and configure a keystore and a truststore",

@@ -220,6 +220,39 @@ fn bitnami_jaas_file_replaces_the_user_variables() {
 }
 
 #[test]
+fn bitnami_users_replace_only_the_generated_jaas_file() {
+    let option =
+        |path: &str| format!("KAFKA_OPTS=-Djava.security.auth.login.config=/opt/bitnami/kafka/{path}");
+    let container = Container::new(&BITNAMI_SASL, &[]);
+    for path in ["config/kafka_jaas.conf", "conf/kafka_jaas.conf"] {
+        let config = container.load(&[&option(path)]).unwrap();
+        let users = SaslConfig::new(&config, "SASL_PLAINTEXT").unwrap().users;
+        assert_eq!((users.password("alice"), users.password("user")), (Some("sesame"), None));
+    }
+    let (generated, unreadable) = (option("config/kafka_jaas.conf"), "failed to read the JAAS file");
+    container.assert_refused(&[&option("config/server_jaas.conf")], unreadable);
+    container.assert_refused(&[&generated, "KAFKA_CONTROLLER_PASSWORD="], "PLAIN has no users");
+    std::os::unix::fs::symlink("missing", container.dir.path().join("kafka_jaas.conf")).unwrap();
+    container.assert_refused(&[&generated], unreadable);
+}
+
+#[test]
+fn zookeeper_authorizers_enforce_acls_with_a_warning() {
+    let container = Container::new(&[], &[]);
+    let variable = |class: &str| format!("KAFKA_AUTHORIZER_CLASS_NAME={class}");
+    for class in ["kafka.security.authorizer.AclAuthorizer", "kafka.security.auth.SimpleAclAuthorizer"] {
+        let config = container.load(&[&variable(class)]).unwrap();
+        assert!(!config.authorizer().unwrap().unwrap().allows_everyone_without_acl());
+        assert!(config.advice().iter().any(|line| line.contains("ACLs in ZooKeeper are not read")));
+    }
+    for class in
+        ["com.example.AclAuthorizer", "io.confluent.kafka.security.authorizer.ConfluentServerAuthorizer"]
+    {
+        container.assert_refused(&[&variable(class)], "custom Java classes");
+    }
+}
+
+#[test]
 fn other_variables_are_applied_or_refused() {
     let container = Container::new(&[], &[("secret", "sesame\n")]);
     for (variable, key, expected) in [

@@ -1,13 +1,15 @@
 //! Bitnami's user and password variables. They become JAAS entries for PLAIN, and the first SCRAM users of a
 //! new cluster. Bitnami's default password is public, so no user is ever created with it.
 
+use std::path::Path;
+
 use security::scram::ScramMechanism;
 use security::{LoginModule, Mechanism};
 
 use super::variables::ImageVariables;
 use super::{Target, listener_names};
 use crate::error::Problem;
-use crate::{BROKER, Config, ListenerConfig, Secret, keys};
+use crate::{BROKER, Config, JAAS_FILE_PROPERTY, ListenerConfig, Secret, keys};
 
 const CLIENT_USERS: &str = "KAFKA_CLIENT_USERS";
 const CLIENT_PASSWORDS: &str = "KAFKA_CLIENT_PASSWORDS";
@@ -89,6 +91,11 @@ pub(super) fn apply(target: &mut Target<'_>) {
     let has_jaas_file = target.variables.bitnami_jaas_file().is_some();
     if accounts.is_empty() && !has_jaas_file {
         return;
+    }
+    let jaas_path = target.config.java_properties.get(JAAS_FILE_PROPERTY);
+    if jaas_path.is_some_and(|path| target.variables.is_generated_jaas_file(Path::new(path))) {
+        // The JAAS entries below replace that file, so its absence is not an error.
+        target.config.jaas_file = None;
     }
     target.fill(keys::SASL_ENABLED_MECHANISMS, DEFAULT_MECHANISMS, "KAFKA_SASL_ENABLED_MECHANISMS");
     if listeners.is_empty() && target.config.has_role(BROKER) && !accounts.clients.is_empty() {

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
+use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 use crate::error::{ConfigErrors, Problem};
@@ -97,6 +98,9 @@ pub(super) const VARIABLES: &[(&str, Effect)] = &[
 /// Bitnami's directory for mounted files, and the directory into which its script copies them.
 const MOUNTED_CONF_DIR: &str = "/bitnami/kafka/config";
 const CONF_DIR: &str = "/opt/bitnami/kafka/config";
+/// `CONF_DIR` in older versions of the image.
+const OLD_CONF_DIR: &str = "/opt/bitnami/kafka/conf";
+const JAAS_FILE: &str = "kafka_jaas.conf";
 
 /// Returns whether `name` is one of the images' own variables, as opposed to a configuration key.
 fn is_image_variable(name: &str) -> bool {
@@ -185,7 +189,18 @@ impl ImageVariables {
 
     /// Returns the JAAS file that Bitnami's image uses without being told to.
     pub(super) fn bitnami_jaas_file(&self) -> Option<PathBuf> {
-        self.bitnami_dirs().into_iter().map(|dir| dir.join("kafka_jaas.conf")).find(|path| path.exists())
+        self.bitnami_dirs().into_iter().map(|dir| dir.join(JAAS_FILE)).find(|path| path.exists())
+    }
+
+    /// Returns whether Bitnami's image would generate the JAAS file at `path` from its user variables. It does so
+    /// only if none is mounted. An unreadable directory or a broken link may stand for a mounted file.
+    pub(super) fn is_generated_jaas_file(&self, path: &Path) -> bool {
+        let is_absent =
+            |file: &Path| file.symlink_metadata().is_err_and(|error| error.kind() == ErrorKind::NotFound);
+        path.ends_with(JAAS_FILE)
+            && path.parent().is_some_and(|dir| [CONF_DIR, OLD_CONF_DIR].map(Path::new).contains(&dir))
+            && is_absent(path)
+            && self.bitnami_dirs().iter().all(|dir| is_absent(&dir.join(JAAS_FILE)))
     }
 }
 
