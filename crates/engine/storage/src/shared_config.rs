@@ -1,7 +1,7 @@
-//! The one home of a topic's log settings on a broker.
+//! The single shared copy of a topic's log settings on a broker.
 //!
-//! The topic's partitions and logs each have a [`ConfigView`] of it, which their lock refreshes. So whoever holds that lock sees the
-//! current settings, and they do not change in the middle of an operation.
+//! The topic's partitions and logs each have a [`ConfigView`] of the settings, which is refreshed when their lock is acquired.
+//! An operation therefore starts with the current settings, and they do not change while it holds the lock.
 
 use std::ops::Deref;
 use std::sync::Arc;

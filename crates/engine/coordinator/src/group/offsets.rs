@@ -11,7 +11,7 @@ pub(super) mod transactional;
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 
-use model::ProducerId;
+use model::{Millis, ProducerId};
 
 pub(super) use super::committed_offset::CommittedOffset;
 
@@ -104,6 +104,11 @@ impl GroupOffsets {
         if partitions.is_empty() {
             self.topics.remove(topic);
         }
+    }
+
+    /// Returns the time of the most recent commit.
+    pub(super) fn latest_commit(&self) -> Option<Millis> {
+        self.topics.values().flatten().map(|(_, offset)| offset.commit_timestamp).max()
     }
 
     /// Iterates over the offsets, sorted by topic and partition.

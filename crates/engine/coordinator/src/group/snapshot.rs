@@ -7,8 +7,8 @@ use bytes::Bytes;
 use metadata::MetadataImage;
 use model::{Millis, Offset, Uuid};
 use protocol::records::data::consumer_protocol_assignment::ConsumerProtocolAssignment;
-use protocol::{Decoder, Message};
 
+use super::consumer::classic_members::embedded;
 use super::group_shard::GroupShard;
 use super::kind::Group;
 use super::request::{GroupSnapshot, Owner, Snapshot};
@@ -64,7 +64,7 @@ impl GroupShard {
     }
 
     fn latest_commit(&self, group_id: &str) -> Option<Millis> {
-        self.offsets.of_group(group_id)?.sorted().map(|(.., offset)| offset.commit_timestamp).max()
+        self.offsets.of_group(group_id)?.latest_commit()
     }
 
     fn owners(&self, group: &Group) -> Vec<Owner> {
@@ -120,12 +120,10 @@ fn subscribed(group: &Group) -> Option<BTreeSet<Arc<str>>> {
     }
 }
 
-/// Decodes a classic consumer's assignment, by the prefix that all its versions share.
+/// Decodes a classic consumer's assignment. The client chooses its size, so each entry is limited to its topic's partition count.
 fn assigned_partitions(assignment: &Bytes, image: &MetadataImage) -> Option<Vec<(Arc<str>, i32)>> {
-    let mut input = Decoder::new(assignment.clone());
-    input.take(size_of::<i16>()).ok()?;
     let mut partitions = Vec::new();
-    for assigned in ConsumerProtocolAssignment::read(&mut input, 0).ok()?.assigned_partitions {
+    for assigned in embedded::read::<ConsumerProtocolAssignment>(assignment)?.assigned_partitions {
         let Some(topic) = image.topic(&assigned.topic) else { continue };
         let indexes = assigned.partitions.into_iter().take(topic.partitions.len());
         partitions.extend(indexes.map(|index| (Arc::clone(&topic.name), index)));

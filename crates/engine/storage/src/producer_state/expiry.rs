@@ -18,7 +18,7 @@ const GRACE_DIVISOR: i64 = 8;
 /// The number of presumably expired producers that are sure of their grace period: those that wrote last. Up to twice as many are held.
 pub(crate) const PRESUMED_EXPIRED_KEPT: usize = 10_000;
 
-/// What is known about the time at which the leader appended a batch.
+/// An upper bound on the time at which the leader appended a batch.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Appended {
     /// At this time, or not long before.

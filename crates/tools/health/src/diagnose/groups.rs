@@ -146,7 +146,7 @@ impl<'a> Rules<'a> {
             records(partition.records),
             deadline(partition)
         );
-        Finding { remedy: self.show_and_skip(partition), ..self.finding(checks::GROUP_STALLED, &predicate) }
+        self.finding(checks::GROUP_STALLED, &predicate).with_remedy(self.show_and_skip(partition))
     }
 
     fn show_and_skip(&self, Partition { topic, partition, next, .. }: &Partition) -> String {
@@ -184,10 +184,7 @@ impl<'a> Rules<'a> {
                 self.consumer(partition),
                 span_ms(idle_ms)
             );
-            Finding {
-                remedy: self.show_and_skip(partition),
-                ..self.finding(checks::GROUP_STALLED, &predicate)
-            }
+            self.finding(checks::GROUP_STALLED, &predicate).with_remedy(self.show_and_skip(partition))
         })
     }
 
@@ -213,7 +210,7 @@ impl<'a> Rules<'a> {
         );
         let remedy =
             format!("The consumers are not at fault. If the producer will not finish, run `{command}`.");
-        Finding { remedy, ..self.finding(checks::TRANSACTION_HANGING, &predicate) }
+        self.finding(checks::TRANSACTION_HANGING, &predicate).with_remedy(remedy)
     }
 
     fn expiring(&self, partition: &Partition, place: &str) -> Finding {

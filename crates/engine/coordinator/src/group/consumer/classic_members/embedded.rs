@@ -96,7 +96,7 @@ fn version(bytes: &Bytes) -> Option<i16> {
 }
 
 /// Decodes a versioned payload. Newer versions only append fields, so they are read as the newest known one.
-fn read<M: Message>(bytes: &Bytes) -> Option<M> {
+pub(in crate::group) fn read<M: Message>(bytes: &Bytes) -> Option<M> {
     let version = version(bytes).filter(|version| *version >= 0)?;
     let mut input = Decoder::new(bytes.slice(size_of::<i16>()..));
     M::read(&mut input, version.min(NEWEST_VERSION)).ok()
