@@ -112,6 +112,24 @@ const CONNECTIONS: &str = "kafka_server_socket_server_metrics_connection_count";
 const PLAINTEXT: [(&str, &str); 1] = [("listener", "PLAINTEXT")];
 
 #[test]
+fn producer_ids_are_counted_once_per_partition() {
+    let broker = BrokerProcess::start(&[]);
+    let http = broker.metrics_address().unwrap();
+    let count = || scrape(http).value("kafka_server_replicamanager_produceridcount", &[]);
+    let mut client = broker.client();
+    client.create_topic(topic("t", 2, 1));
+    assert_eq!(count(), 0.0);
+    for partition in [0, 0, 1] {
+        client.produce("t", partition, RawBatch::of(&["x"], 0));
+    }
+    until("one producer id is counted in each partition", || count() == 2.0);
+    broker.client().produce("t", 0, RawBatch::of(&["x"], 0));
+    until("the second client's producer id is counted", || count() == 3.0);
+    client.delete_topic("t");
+    until("the deleted topic's producers are no longer counted", || count() == 0.0);
+}
+
+#[test]
 fn topic_totals_survive_topic_deletion_and_connection_gauges_fall() {
     let broker = BrokerProcess::start(&[]);
     let http = broker.metrics_address().unwrap();

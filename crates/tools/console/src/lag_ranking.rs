@@ -43,6 +43,21 @@ pub(crate) struct LaggingGroup {
     pub(crate) is_healthy: bool,
 }
 
+#[cfg(test)]
+impl LaggingGroup {
+    pub(crate) fn example(id: &str, state: &str, is_far_behind: bool) -> Self {
+        Self {
+            id: id.to_owned(),
+            state: state.to_owned(),
+            lag: 1,
+            behind_ms: None,
+            is_age_partial: false,
+            is_far_behind,
+            is_healthy: false,
+        }
+    }
+}
+
 impl Ranking {
     pub(crate) async fn measure(
         user: &User,

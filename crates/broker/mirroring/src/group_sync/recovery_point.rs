@@ -396,5 +396,6 @@ mod tests {
             selected.iter().map(|it| (&*it.topic, it.offset.0, it.leader_epoch.0)).collect();
         assert_eq!((selected, is_complete), (vec![("in", 10, -1)], false));
         assert_eq!(coverage.obstacles.keys().collect::<Vec<_>>(), ["out"]);
+        assert_eq!(coverage.obstacles["out"], "the offsets of group g in out-0 are not copied yet");
     }
 }

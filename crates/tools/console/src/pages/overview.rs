@@ -172,6 +172,7 @@ fn largest(topics: &BTreeSet<&str>, dirs: &[LogDir]) -> Value {
 mod tests {
     use super::super::log_dirs::Log;
     use super::*;
+    use crate::lag_ranking::LaggingGroup;
 
     #[test]
     fn the_largest_topics_count_all_their_replicas() {
@@ -184,6 +185,28 @@ mod tests {
         assert_eq!(
             largest(&BTreeSet::from(["a", "b", "c"]), &dirs),
             json!([{ "topic": "a", "bytes": 20 }, { "topic": "b", "bytes": 15 }])
+        );
+    }
+
+    #[test]
+    fn lag_alone_is_a_warning_only_for_groups_without_history() {
+        let lagging = vec![
+            LaggingGroup::example("diagnosed", "Stable", true),
+            LaggingGroup::example("slow", "Stable", true),
+            LaggingGroup::example("late", "Stable", true),
+            LaggingGroup::example("unused", "Empty", true),
+            LaggingGroup::example("current", "Stable", false),
+        ];
+        let mut diagnosis = health::Diagnosis::default();
+        diagnosis.groups.insert("diagnosed".to_owned());
+        let findings = lag_findings(&Ranking { groups: 5, measured: 5, lagging }, &diagnosis);
+        let found: Vec<_> = findings.iter().map(|it| (&*it.check, &*it.message)).collect();
+        assert_eq!(
+            found,
+            [
+                (checks::GROUP_BEHIND.name, "Group slow and 1 other are over 10 minutes behind"),
+                (checks::GROUP_ABANDONED.name, "Group unused is over 10 minutes behind, with no members"),
+            ]
         );
     }
 
