@@ -93,6 +93,22 @@ fn brokers_run_side_by_side_and_clean_up_after_a_signal() {
 }
 
 #[test]
+fn only_an_unoptimised_broker_warns_about_its_build() {
+    // Such a binary may have another profile than this test.
+    if std::env::var_os("OTTLA_BIN").is_some() {
+        return;
+    }
+    let tmp = tempfile::tempdir().unwrap();
+    let mut command = ephemeral(tmp.path(), &[]);
+    let mut broker = Running::start(command.env_remove("OTTLA_LOG").stderr(Stdio::piped()));
+    signal(&broker.child, "TERM");
+    broker.exits();
+    let log = read_to_string(broker.child.stderr.take().unwrap()).unwrap();
+    let warnings = log.matches("not for benchmarks or production").count();
+    assert_eq!(warnings, usize::from(cfg!(debug_assertions)), "{log}");
+}
+
+#[test]
 fn the_broker_cleans_up_when_its_parent_is_killed() {
     let tmp = tempfile::tempdir().unwrap();
     let mut shell = Command::new("sh");

@@ -72,6 +72,11 @@ pub(super) fn run_with(config: Config) -> ExitCode {
 }
 
 fn log_warnings(config: &Config) {
+    if cfg!(debug_assertions) {
+        tracing::warn!(
+            "this build is unoptimised and not for benchmarks or production; use `cargo build --release`"
+        );
+    }
     for warning in config.warnings().iter().chain(config.advice()) {
         tracing::warn!("{warning}");
     }
