@@ -2,9 +2,7 @@
 
 use std::sync::atomic::{AtomicU32, Ordering};
 
-use model::ErrorCode;
 use protocol::Str;
-use protocol::messages::add_partitions_to_txn::AddPartitionsToTxnRequest;
 use protocol::messages::alter_client_quotas::{
     AlterClientQuotasRequest, OpData, RequestEntityData, RequestEntryData,
 };
@@ -22,7 +20,7 @@ use protocol::messages::streams_group_heartbeat::{
 };
 use testkit::{RawBatch, requests};
 
-use crate::client::{Client, Topic, batch, errors, eventually, poll};
+use crate::client::{Client, Topic, batch, eventually, poll};
 use crate::groups::Consumer;
 
 /// Longer than any test.
@@ -172,17 +170,4 @@ pub(super) fn set_quota(user: &str, key: &str, value: f64) -> AlterClientQuotasR
     let entity = vec![new!(RequestEntityData { entity_type: "user".into(), entity_name: Some(user.into()) })];
     let ops = vec![new!(OpData { key: key.into(), value })];
     new!(AlterClientQuotasRequest { entries: vec![new!(RequestEntryData { entity, ops })] })
-}
-
-/// Returns the errors of AddPartitionsToTxn, whose partitions have a field that [`errors`] does not visit.
-pub(super) fn add_partitions(
-    client: &mut Client,
-    request: &AddPartitionsToTxnRequest,
-    version: i16,
-) -> Vec<ErrorCode> {
-    let response = client.send_in(request, version);
-    let of_transactions = response.results_by_transaction.iter().flat_map(|it| &it.topic_results);
-    let topics = response.results_by_topic_v3_and_below.iter().chain(of_transactions);
-    let codes = topics.flat_map(|topic| &topic.results_by_partition).map(|it| it.partition_error_code);
-    codes.filter(|code| *code != 0).map(ErrorCode::from_code).chain(errors(&response)).collect()
 }

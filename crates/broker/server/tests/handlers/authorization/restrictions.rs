@@ -9,9 +9,9 @@ use protocol::messages::fetch::FetchRequest;
 use protocol::quorum::QuorumRequest;
 use testkit::encode_request;
 
-use super::fixture::{Producer, add_partitions};
+use super::fixture::Producer;
 use super::secured::SECURITY;
-use crate::client::{Client, values};
+use crate::client::{Client, errors, values};
 use crate::node::Node;
 
 #[test]
@@ -30,7 +30,7 @@ fn a_producer_cannot_add_an_internal_topic_to_its_transaction() {
             v3_and_below_topics: vec![topic(internal), topic("t")],
         });
         let expected = [ErrorCode::TopicAuthorizationFailed, ErrorCode::OperationNotAttempted];
-        assert_eq!(add_partitions(&mut client, &request, 3), expected, "{internal}");
+        assert_eq!(errors(&client.send_in(&request, 3)), expected, "{internal}");
     }
 }
 

@@ -16,9 +16,8 @@ use protocol::messages::write_txn_markers::{
 use security::acl::Operation::{Alter, ClusterAction, Describe, IdempotentWrite, Read, Write};
 use security::acl::ResourceType::{Cluster, Group, Topic, TransactionalId};
 
-use crate::authorization::case::{Answer, Case};
-use crate::authorization::fixture::{Fixture, Producer, add_partitions, init_producer_id};
-use crate::authorization::secured::Access;
+use crate::authorization::case::Case;
+use crate::authorization::fixture::{Fixture, Producer, init_producer_id};
 
 pub(super) fn descriptions() -> Vec<Case<'static>> {
     let describe = |_| new!(DescribeTransactionsRequest { transactional_ids: vec!["open".into()] });
@@ -55,8 +54,8 @@ pub(super) fn writes(fixture: &Fixture) -> Vec<Case<'_>> {
     vec![
         Case::new(&[write], |_| init_producer_id(Some("new"))),
         Case::new(&[(IdempotentWrite, Cluster)], |_| init_producer_id(None)),
-        adding(&[write, (Write, Topic)], as_producer).until(3),
-        adding(&[(ClusterAction, Cluster)], as_broker).since(4),
+        Case::new(&[write, (Write, Topic)], move |_| as_producer.clone()).until(3),
+        Case::new(&[(ClusterAction, Cluster)], move |_| as_broker.clone()).since(4),
         Case::new(&[write, (Read, Group)], move |_| {
             let (transactional_id, group_id) = (name.into(), "transactional".into());
             new!(AddOffsetsToTxnRequest { transactional_id, producer_id, producer_epoch, group_id })
@@ -80,11 +79,4 @@ pub(super) fn writes(fixture: &Fixture) -> Vec<Case<'_>> {
             })
         }),
     ]
-}
-
-fn adding(needs: &[Access], request: AddPartitionsToTxnRequest) -> Case<'static> {
-    Case::custom::<AddPartitionsToTxnRequest>(needs, move |client, version| Answer {
-        errors: add_partitions(client, &request, version),
-        is_shown: false,
-    })
 }
