@@ -99,6 +99,14 @@ tags! {
         END_WAIT = 20_005: ();
         /// A tool wants only the timestamp of a record, so the fetch does not count as traffic of the topic.
         LAG_PROBE = 20_006: ();
+        /// A follower's fetch that queues behind its others, and continues where their responses end.
+        PIPELINED = 20_007: ();
+        /// In a response, the follower may pipeline its fetches. The value is the time that the request spent on the leader, in microseconds.
+        MAY_PIPELINE = 20_008: u64;
+    }
+    "a partition of the response to a pipelined Fetch" {
+        /// The offset from which the records were read. The follower's log must end there.
+        READ_FROM = 20_000: Offset;
     }
     "a partition of a follower's Fetch" {
         /// The end of the follower's fsynced log.

@@ -80,8 +80,10 @@ pub(crate) struct FetchSession {
     pub watch: Arc<Watch>,
     /// When all partitions were looked at last.
     pub scanned_at: Monotonic,
-    /// Whether the follower has asked for the response to its latest fetch.
+    /// Whether the follower's latest fetch, and the pipelined ones behind it, are answered at once.
     pub is_wait_ended: bool,
+    /// Whether pipelined fetches have followed the latest ordinary one.
+    is_pipelined: bool,
     /// `None` until the session is cached.
     memory: Option<Reservation>,
 }
@@ -131,6 +133,18 @@ pub(crate) struct FetchContext {
 }
 
 impl FetchContext {
+    pub(crate) fn pipelined(session: Arc<Mutex<FetchSession>>, session_id: i32) -> Self {
+        Self {
+            session,
+            is_full: false,
+            session_id,
+            is_kept: true,
+            is_from_follower: true,
+            has_partitions: true,
+            due_len: 0,
+        }
+    }
+
     fn without_session(session: FetchSession) -> Self {
         Self::full(session, INVALID_SESSION_ID)
     }
@@ -400,6 +414,7 @@ impl FetchSession {
             watch: Arc::default(),
             scanned_at: now,
             is_wait_ended: false,
+            is_pipelined: false,
             memory: None,
         }
     }
@@ -407,6 +422,15 @@ impl FetchSession {
     /// Returns whether this is a follower's session whose latest fetch had `epoch`.
     pub(crate) fn is_last_follower_fetch(&self, epoch: i32) -> bool {
         self.privileged && epoch > INITIAL_EPOCH && self.epoch == epoch.checked_add(1).unwrap_or(1)
+    }
+
+    /// Takes a pipelined fetch, which repeats the epoch of the latest ordinary one.
+    pub(crate) fn admit_pipelined(&mut self, epoch: i32, now: Monotonic) -> Result<(), ErrorCode> {
+        if !self.is_last_follower_fetch(epoch) {
+            return Err(ErrorCode::InvalidFetchSessionEpoch);
+        }
+        (self.is_pipelined, self.last_used) = (true, now);
+        Ok(())
     }
 
     fn is_stale(&self, now: Monotonic) -> bool {
@@ -434,6 +458,9 @@ impl FetchSession {
         self.epoch = self.epoch.checked_add(1).unwrap_or(1);
         self.last_used = now;
         self.is_wait_ended = false;
+        if std::mem::take(&mut self.is_pipelined) {
+            self.partitions.rewind();
+        }
         if std::mem::replace(&mut self.isolation, request.isolation) != request.isolation {
             self.partitions.mark_all();
         }

@@ -5,6 +5,7 @@
 
 mod endpoint;
 mod keepalive;
+mod pipeline;
 
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;

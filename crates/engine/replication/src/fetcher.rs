@@ -297,7 +297,7 @@ impl<E: LeaderEndpoint> Fetcher<E> {
         self.delayed.iter().filter_map(|key| self.partitions.get(key)?.delayed_until).min()
     }
 
-    async fn wait_for_work(&self) {
+    async fn wait_for_work(&mut self) {
         let deadline = self.next_delayed().unwrap_or_else(|| Instant::now() + Duration::from_secs(3600));
         tokio::select! {
             () = self.mailbox.signal.notified() => {}
@@ -309,9 +309,12 @@ impl<E: LeaderEndpoint> Fetcher<E> {
         // The response must come in time to resume a delayed partition, or for the next fetch to acknowledge unflushed records.
         // Interrupting the fetch instead can cost the connection and the session.
         let until_due = self.next_delayed().map(|due| due.saturating_duration_since(Instant::now()));
-        let reporter = self.endpoint.reporter();
-        let may_wait = self.unflushed.is_empty() || reporter.is_some();
+        let may_wait = self.unflushed.is_empty() || self.endpoint.reporter().is_some();
         self.endpoint.limit_wait(if may_wait { until_due } else { Some(Duration::ZERO) });
+        if !self.endpoint.prepare(&changed, !self.forgotten.is_empty()).await {
+            return self.reset_session();
+        }
+        let reporter = self.endpoint.reporter();
         let forgotten = std::mem::take(&mut self.forgotten).into_iter().collect();
         let mailbox = &self.mailbox;
         let interrupted = async {

@@ -83,6 +83,8 @@ pub(crate) struct SessionPartition {
     pub result_index: usize,
     /// When this broker, as the leader, last sent the reader to a follower.
     pub redirected_at: Option<Monotonic>,
+    /// Where the next pipelined fetch reads. `None` until one has checked the partition.
+    pub sent_end: Option<Offset>,
     /// The offsets last sent to the reader.
     high_watermark: Offset,
     last_stable_offset: Offset,
@@ -213,6 +215,7 @@ impl SessionPartitions {
             deleted_topic: None,
             result_index: 0,
             redirected_at: None,
+            sent_end: None,
             high_watermark: Offset::NONE,
             last_stable_offset: Offset::NONE,
             log_start_offset: Offset::NONE,
@@ -265,6 +268,18 @@ impl SessionPartitions {
     pub(crate) fn discard_unsent(&mut self) {
         self.slots.iter_mut().flatten().for_each(|partition| partition.found = None);
         self.mark_all();
+    }
+
+    /// Forgets what pipelined fetches have sent, because the follower may have discarded it.
+    pub(crate) fn rewind(&mut self) {
+        for partition in self.slots.iter_mut().flatten() {
+            if partition.sent_end.take().is_some() {
+                partition.high_watermark = Offset::NONE;
+                partition.log_start_offset =
+                    partition.log_start_offset.min(partition.params.log_start_offset);
+            }
+        }
+        self.discard_unsent();
     }
 
     pub(crate) fn mark_all(&mut self) {

@@ -18,7 +18,8 @@
 //!
 //! Followers fetch like consumers, but up to the log end offset. A private tagged field carries the end of
 //! their fsynced log (docs/formats.md), which they update while the fetch waits (`report.rs`). Their fetch offset is an acknowledgement, and is recorded before the
-//! partition is read. Any fetch, even an empty one, shows that the follower can reach this broker.
+//! partition is read. Any fetch, even an empty one, shows that the follower can reach this broker. A distant follower keeps several fetches
+//! outstanding (`pipelined.rs`).
 //!
 //! Requesting records that are only in remote storage starts their download. The request waits for them as
 //! for new records, for at least `remote.fetch.max.wait.ms` (`remote_wait.rs`). Until the client has read
@@ -29,6 +30,7 @@
 mod aborted_order;
 mod copy;
 mod memory_permit;
+mod pipelined;
 mod read;
 mod read_replica;
 mod remote_wait;
@@ -45,6 +47,7 @@ use model::{BrokerEpoch, BrokerId, ErrorCode, Offset, clamp};
 use network::compute::Lane;
 use network::connection::Reply;
 use network::file_work;
+use network::response::Response;
 use node::clock;
 use node::counters::waiting::Operation;
 use node::log_tail::SERVICE_REPLICA_ID;
@@ -88,6 +91,9 @@ pub(super) fn handle(mut context: Context, input: Decoder) -> protocol::wire::Re
     if !entries.is_empty() || request.unknown_tags.has(tags::END_WAIT) {
         return Ok(report::handle(&context, &request, &entries));
     }
+    if request.unknown_tags.has(tags::PIPELINED) {
+        return Ok(pipelined::handle(context, &request));
+    }
     if !is_isolation_level(request.isolation_level) {
         return Ok(context.reply(&refused_all(context.api_version, &request)));
     }
@@ -126,16 +132,7 @@ fn start(mut fetch: Fetch, wait: Duration) -> Reply {
         // The id is a slice of the frame, which stops counting against the memory budget.
         fetch.context.request.client_id = fetch.context.client_id.as_str().into();
     }
-    let response = Box::pin(async move {
-        let service = Arc::clone(&fetch.context.service);
-        let wait = service.node.metrics.waiting.begin(Operation::Fetch);
-        let mut fetch = fetch.wait(deadline).await;
-        drop(wait);
-        if !fetch.try_prepare() {
-            fetch = fetch.run_blocking(|fetch| _ = fetch.try_prepare()).await;
-        }
-        fetch.respond()
-    });
+    let response = Box::pin(fetch.finish(deadline));
     // Reports are further requests on the connection.
     if takes_reports {
         Reply::Overlapping { response, muted_for: Duration::ZERO }
@@ -174,8 +171,8 @@ fn key_name(name: &str) -> Arc<str> {
     if name.is_empty() { Arc::default() } else { Arc::from(truncate_topic_name(name)) }
 }
 
-fn begin_session(context: &Context, request: &FetchRequest) -> Result<FetchContext, ErrorCode> {
-    let partition_params = request.topics.iter().flat_map(|topic| {
+fn partition_params(request: &FetchRequest) -> impl Iterator<Item = (FetchKey, FetchParams)> {
+    request.topics.iter().flat_map(|topic| {
         let name = key_name(&topic.topic);
         topic.partitions.iter().map(move |requested| {
             let params = FetchParams {
@@ -193,7 +190,18 @@ fn begin_session(context: &Context, request: &FetchRequest) -> Result<FetchConte
             };
             (key, params)
         })
-    });
+    })
+}
+
+/// Records that a follower can reach this broker.
+fn note_contact(context: &Context, id: BrokerId, request: &FetchRequest, now: Monotonic) {
+    if context.node.image().broker(id).is_some() {
+        let until = now.plus_ms(request.max_wait_ms.max(0));
+        context.node.replicas.host().follower_contacts.heard_from(id, until);
+    }
+}
+
+fn begin_session(context: &Context, request: &FetchRequest) -> Result<FetchContext, ErrorCode> {
     let forgotten = request.forgotten_topics_data.iter().flat_map(|topic| {
         let name = key_name(&topic.topic);
         let key = move |partition: &i32| FetchKey {
@@ -206,9 +214,8 @@ fn begin_session(context: &Context, request: &FetchRequest) -> Result<FetchConte
     let forgotten: Vec<FetchKey> = forgotten.collect();
     let follower = replica(request).filter(|_| context.may_on_cluster(acl::Operation::ClusterAction));
     let (image, now) = (context.node.image(), clock::monotonic());
-    if let Some((id, _)) = follower.filter(|(id, _)| image.broker(*id).is_some()) {
-        let until = Monotonic(now.0.saturating_add(request.max_wait_ms.max(0).into()));
-        context.node.replicas.host().follower_contacts.heard_from(id, until);
+    if let Some((id, _)) = follower {
+        note_contact(context, id, request, now);
     }
     let partition_count: usize = request.topics.iter().map(|topic| topic.partitions.len()).sum();
     // A client that rotates its partitions with every request would lose the same ones to every throttled response.
@@ -229,7 +236,7 @@ fn begin_session(context: &Context, request: &FetchRequest) -> Result<FetchConte
         connection: (replica(request).is_none() && is_kept).then_some(context.connection),
     };
     let next_id = || rand::random::<i32>() & i32::MAX;
-    context.service.fetch_sessions.begin(metadata, partition_params, &forgotten, now, next_id)
+    context.service.fetch_sessions.begin(metadata, partition_params(request), &forgotten, now, next_id)
 }
 
 /// Returns whether the reader has a rack, and this broker takes racks into account.
@@ -289,6 +296,9 @@ struct Fetch {
     is_watching: bool,
     /// Whether the follower reports its durable ends while the request waits.
     takes_reports: bool,
+    is_pipelined: bool,
+    /// When the request arrived. The metrics of a pipelined one begin later, with its turn.
+    arrived: Instant,
     /// See [`tags::LAG_PROBE`]. Quotas and the network metrics still count it.
     is_lag_probe: bool,
     round: ScanResults,
@@ -326,6 +336,8 @@ impl Fetch {
         let (round, memory_wait) = (ScanResults::default(), MemoryWait::default());
         let polled = Duration::ZERO;
         Self {
+            arrived: context.stamp.received,
+            is_pipelined: request.unknown_tags.has(tags::PIPELINED),
             context,
             session,
             limits,
@@ -348,6 +360,18 @@ impl Fetch {
             && !self.round.end_wait.is_pending
             && !self.has_only_pending_records()
             && (!self.may_wait || self.round.counted_bytes >= self.min_bytes as u128 || self.round.is_urgent)
+    }
+
+    /// Waits for records after the first scan, and responds.
+    async fn finish(mut self, deadline: Instant) -> Option<Response> {
+        let service = Arc::clone(&self.context.service);
+        let wait = service.node.metrics.waiting.begin(Operation::Fetch);
+        self = self.wait(deadline).await;
+        drop(wait);
+        if !self.try_prepare() {
+            self = self.run_blocking(|fetch| _ = fetch.try_prepare()).await;
+        }
+        self.respond()
     }
 
     /// Rechecks the partitions whenever one changes, until there is enough data or the deadline passes.

@@ -7,8 +7,9 @@ use bytes::Bytes;
 use config::{Config, keys};
 use indexmap::IndexMap;
 use model::{BrokerEpoch, BrokerId, ErrorCode, LeaderEpoch, Offset, Uuid, clamp};
-use network::peer::{ExpectedNode, PeerClient, PeerOptions};
+use network::peer::{ExpectedNode, PeerClient, PeerError, PeerOptions};
 use node::live_configs::LiveConfigs;
+use protocol::header::decode_response;
 use protocol::messages::fetch::{
     FetchPartition, FetchRequest, FetchResponse, FetchTopic, ForgottenTopic, PartitionData, ReplicaState,
 };
@@ -18,6 +19,7 @@ use replication::fetcher::{Answer, DurableEndReporter, EndpointError, PartitionK
 use replication::{Fetched, LeaderEndpoint, LeaderOffsets, PartitionFetch};
 use tokio::time::Instant;
 
+use super::pipeline::{self, Pipeline};
 use crate::fetch_session::{FINAL_EPOCH, INITIAL_EPOCH};
 
 /// The first Fetch version with both the follower's broker epoch and topic ids.
@@ -95,6 +97,7 @@ pub(super) struct PeerEndpoint {
     /// All fetched partitions: the contents of the session, or of every request if the leader keeps no
     /// session.
     requested: IndexMap<PartitionKey, PartitionFetch>,
+    pipeline: Pipeline,
 }
 
 /// The fields by which the leader recognizes a fetch and its reports.
@@ -156,6 +159,7 @@ impl PeerEndpoint {
             session_id: 0,
             session_epoch: INITIAL_EPOCH,
             requested: IndexMap::new(),
+            pipeline: Pipeline::default(),
         }
     }
 
@@ -239,7 +243,8 @@ impl PeerEndpoint {
     }
 
     fn sender(&self) -> Sender {
-        Sender { replica: self.replica, session_id: self.session_id, session_epoch: self.session_epoch }
+        let session_epoch = self.pipeline.epoch().unwrap_or(self.session_epoch);
+        Sender { replica: self.replica, session_id: self.session_id, session_epoch }
     }
 
     fn partition(&self, fetch: &PartitionFetch) -> FetchPartition {
@@ -270,7 +275,76 @@ impl PeerEndpoint {
         self.session_epoch = if is_same { self.session_epoch.checked_add(1).unwrap_or(1) } else { 1 };
     }
 
+    /// Sends one fetch and waits for its response. Returns `None` if it was abandoned.
+    async fn fetch_once(
+        &mut self,
+        request: &FetchRequest,
+        timeout: Duration,
+        interrupted: impl Future<Output = ()>,
+    ) -> Result<Option<FetchResponse>, EndpointError> {
+        let reporter =
+            self.client.clone().filter(|_| self.can_end_wait).map(|it| Reporter(it, self.sender()));
+        let abandoned = async move {
+            interrupted.await;
+            if let Some(reporter) = reporter {
+                reporter.end_wait().await;
+            }
+        };
+        let sent_at = Instant::now();
+        let response = self.client()?.send_until(abandoned, timeout, VERSION, request).await;
+        let response = response.transpose().map_err(|error| failed(error.to_string()))?;
+        if let Some(response) = response.as_ref().filter(|response| response.error_code == 0) {
+            self.pipeline.note(response, self.session_epoch, sent_at);
+            self.note_session(response);
+        }
+        Ok(response)
+    }
+
+    /// Fills the pipeline, and waits for its oldest response. That is empty after an interruption, or if it had to be discarded.
+    async fn fetch_pipelined(
+        &mut self,
+        client: &PeerClient,
+        mut request: FetchRequest,
+        timeout: Duration,
+        interrupted: impl Future<Output = ()>,
+    ) -> Result<FetchResponse, PeerError> {
+        request.unknown_tags.mark(tags::PIPELINED);
+        request.max_bytes /= i32::from(pipeline::DEPTH);
+        while self.pipeline.has_room() {
+            let sent_at = Instant::now();
+            self.pipeline.push(sent_at, client.send_pipelined(timeout, VERSION, &request).await?);
+            request.topics.clear();
+        }
+        let (sent_at, frame) = tokio::select! {
+            biased;
+            received = self.pipeline.next() => received?,
+            () = interrupted => {
+                // The pipeline is full, so it could not carry the next positions.
+                self.pipeline.request_end();
+                return Ok(FetchResponse::default());
+            }
+        };
+        let mut response = decode_response::<FetchRequest>(frame, VERSION)?;
+        self.pipeline.note(&response, request.session_epoch, sent_at);
+        let continues = |topic_id, data: &PartitionData| {
+            let requested = self.requested.get(&(topic_id, data.partition_index));
+            requested.is_some_and(|it| pipeline::continues(data, it.position.offset))
+        };
+        if !response.responses.iter().all(|it| it.partitions.iter().all(|data| continues(it.topic_id, data)))
+        {
+            tracing::debug!(leader = %self.leader.0, "discarded a pipelined response that does not continue the logs");
+            self.pipeline.request_end();
+            response.responses.clear();
+        }
+        Ok(response)
+    }
+
     fn forget_session(&mut self) {
+        if self.pipeline.epoch().is_some() {
+            // The next fetch must not queue behind those in flight.
+            self.disconnect();
+        }
+        self.pipeline.clear();
         self.requested.clear();
         (self.takes_reports, self.can_end_wait) = (false, false);
         // The old session is closed with the next request.
@@ -282,6 +356,32 @@ impl LeaderEndpoint for PeerEndpoint {
     fn limit_wait(&mut self, limit: Option<Duration>) {
         let limit_ms = limit.and_then(|limit| i32::try_from(limit.as_micros().div_ceil(1_000)).ok());
         self.max_wait_ms = self.settings.max_wait_ms.min(limit_ms.unwrap_or(i32::MAX));
+    }
+
+    async fn prepare(&mut self, changed: &[PartitionFetch], forgets_any: bool) -> bool {
+        let Some(client) = &self.client else { return true };
+        let only_advances = |fetch: &PartitionFetch| {
+            self.requested
+                .get(&fetch.key)
+                .is_some_and(|it| pipeline::only_advances(it.position, fetch.position))
+        };
+        let has_full_wait = self.max_wait_ms == self.settings.max_wait_ms;
+        let fits =
+            || !forgets_any && has_full_wait && client.is_connected() && changed.iter().all(only_advances);
+        if self.pipeline.try_run(fits) || self.pipeline.epoch().is_none() {
+            return true;
+        }
+        let reporter = Reporter(Arc::clone(client), self.sender());
+        let is_drained = tokio::select! {
+            biased;
+            drained = self.pipeline.drain() => drained.is_ok(),
+            () = reporter.end_wait() => false,
+        };
+        tracing::debug!(leader = %self.leader.0, is_drained, "stopped pipelining fetches");
+        if !is_drained {
+            self.forget_session();
+        }
+        is_drained
     }
 
     fn reporter(&self) -> Option<impl DurableEndReporter + use<>> {
@@ -302,24 +402,17 @@ impl LeaderEndpoint for PeerEndpoint {
         }
         let request = self.request(&changed, &forgotten);
         let (began, timeout) = (Instant::now(), self.settings.timeout_after(self.last_duration));
-        let reporter =
-            self.client.clone().filter(|_| self.can_end_wait).map(|it| Reporter(it, self.sender()));
-        let abandoned = async move {
-            interrupted.await;
-            if let Some(reporter) = reporter {
-                reporter.end_wait().await;
+        let response = match self.pipeline.epoch().and_then(|_| self.client.clone()) {
+            Some(client) => {
+                let response = self.fetch_pipelined(&client, request, timeout, interrupted).await;
+                response.map(Some).map_err(|error| failed(error.to_string()))
             }
+            None => self.fetch_once(&request, timeout, interrupted).await,
         };
-        let response = match self.client() {
-            Ok(client) => match client.send_until(abandoned, timeout, VERSION, &request).await {
-                Some(response) => response.map_err(|error| failed(error.to_string())),
-                None => {
-                    self.forget_session();
-                    self.client = None;
-                    return Ok(None);
-                }
-            },
-            Err(error) => Err(error),
+        let Some(response) = response.transpose() else {
+            self.forget_session();
+            self.disconnect();
+            return Ok(None);
         };
         self.last_duration = began.elapsed();
         let response = response.inspect_err(|_| self.forget_session())?;
@@ -331,7 +424,6 @@ impl LeaderEndpoint for PeerEndpoint {
                 return Err(EndpointError { reason: error.to_string(), is_session_lost: true });
             }
         }
-        self.note_session(&response);
         let topics = response.responses.into_iter();
         let fetched = topics.flat_map(|topic| {
             let id = topic.topic_id;

@@ -116,6 +116,38 @@ impl PeerClient {
     /// # Errors
     /// There is no connection, or the request cannot be encoded. Success does not prove that the node received it.
     pub async fn send_one_way<Q: Request>(&self, version: i16, request: &Q) -> Result<(), PeerError> {
+        let (connection, _, frame) = self.encode_for_connection(version, request)?;
+        let sent = connection.send_one_way(&frame).await;
+        sent.map_err(|reason| PeerError::Disconnected { address: self.address.clone(), reason })
+    }
+
+    /// Like [`Self::send_one_way`], but returns the future of a response. The timeout restarts with each earlier response. The caller must
+    /// limit the requests in flight, and check [`Self::is_connected`].
+    ///
+    /// # Errors
+    /// There is no connection, or the request cannot be encoded or written.
+    pub async fn send_pipelined<Q: Request>(
+        &self,
+        timeout: Duration,
+        version: i16,
+        request: &Q,
+    ) -> Result<ResponseFuture<'static>, PeerError> {
+        let (connection, correlation_id, frame) = self.encode_for_connection(version, request)?;
+        self.write(connection, correlation_id, frame, timeout).await
+    }
+
+    /// Returns whether there is a connection that is not due to be replaced.
+    #[must_use]
+    pub fn is_connected(&self) -> bool {
+        self.state.lock().connection.as_ref().is_some_and(|it| !it.is_closed() && !it.retires())
+    }
+
+    /// Returns the existing connection, a correlation id and the request's frame.
+    fn encode_for_connection<Q: Request>(
+        &self,
+        version: i16,
+        request: &Q,
+    ) -> Result<(Arc<Connection>, i32, Bytes), PeerError> {
         let connection = self.state.lock().connection.clone();
         let connection = connection.ok_or_else(|| self.unreachable("not connected".to_owned()))?;
         let correlation_id = self.correlation_id.fetch_add(1, Ordering::Relaxed) & i32::MAX;
@@ -123,8 +155,7 @@ impl PeerClient {
         if let Some(traffic) = &self.options.traffic {
             traffic.sent(frame.len());
         }
-        let sent = connection.send_one_way(&frame).await;
-        sent.map_err(|reason| PeerError::Disconnected { address: self.address.clone(), reason })
+        Ok((connection, correlation_id, frame))
     }
 
     /// Returns whether a response has been partially received.
@@ -184,7 +215,7 @@ impl PeerClient {
     /// # Errors
     /// The node is unreachable, or the request cannot be encoded or written.
     pub async fn send_in_order(&self, encode: &Encode<'_>) -> Result<ResponseFuture<'static>, PeerError> {
-        let (address, silence) = (self.address.clone(), self.options.request_timeout);
+        let silence = self.options.request_timeout;
         let from_now = || ResponseTimeouts { deadline: Instant::now() + silence, silence };
         let correlation_id = self.correlation_id.fetch_add(1, Ordering::Relaxed) & i32::MAX;
         let frame = encode(correlation_id, &self.options.client_id)?;
@@ -196,9 +227,20 @@ impl PeerClient {
                 retired.until_closed().await;
                 Ok(())
             };
-            within(from_now(), &retired, &address, pin!(drained)).await?;
+            within(from_now(), &retired, &self.address, pin!(drained)).await?;
         }
-        let timeouts = from_now();
+        self.write(connection, correlation_id, frame, silence).await
+    }
+
+    async fn write(
+        &self,
+        connection: Arc<Connection>,
+        correlation_id: i32,
+        frame: Bytes,
+        silence: Duration,
+    ) -> Result<ResponseFuture<'static>, PeerError> {
+        let (address, timeouts) =
+            (self.address.clone(), ResponseTimeouts { deadline: Instant::now() + silence, silence });
         let answered =
             within(timeouts, &connection, &address, pin!(connection.send(correlation_id, frame, timeouts)))
                 .await?;

@@ -1,4 +1,4 @@
-//! What a fetcher asks its leader, and what it gets back.
+//! The interface between a fetcher and its leader: requests, responses and errors.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -61,6 +61,15 @@ pub struct EndpointError {
 pub trait LeaderEndpoint: Send {
     /// Limits how long the next fetch waits for records. `None` leaves it at the configured time.
     fn limit_wait(&mut self, _limit: Option<Duration>) {}
+    /// Announces the next fetch, so that responses in flight are discarded if they do not fit it. Returns `false` if that has cost
+    /// the session.
+    fn prepare(
+        &mut self,
+        _changed: &[PartitionFetch],
+        _forgets_any: bool,
+    ) -> impl Future<Output = bool> + Send {
+        async { true }
+    }
     /// Returns the channel for durable ends during the next fetch, or `None` if the leader learns them only from fetches.
     fn reporter(&self) -> Option<impl DurableEndReporter + use<Self>> {
         None::<NoReports>

@@ -80,6 +80,8 @@ pub struct PartitionRead {
     pub end_unknown_for: Option<Duration>,
     /// Set if the reader is a throttled follower.
     pub throttled: Option<Throttled>,
+    /// Whether the reader is a follower in the ISR, and its position was accepted.
+    pub is_in_sync: bool,
     /// See `LogRead::has_sparse_batches`.
     pub(super) has_sparse_batches: bool,
     /// Set until [`Self::verify`] has succeeded, unless the slice is among the log's latest batches.
@@ -164,6 +166,7 @@ impl PartitionRead {
             diverging_epoch,
             end_unknown_for: None,
             throttled: None,
+            is_in_sync: false,
             has_sparse_batches: false,
             old_read: None,
         }

@@ -62,6 +62,22 @@ impl Partition {
         throttled_bytes: usize,
         now: Millis,
     ) -> Result<PartitionRead, PartitionError> {
+        self.locate_unsent(replica, request, None, throttled_bytes, now)
+    }
+
+    /// Like [`Self::locate_for_replica`], but skips the records before `sent_end`, which are on their way to the follower. They do not
+    /// count as replicated. With `sent_end`, a follower outside the ISR gets no records.
+    ///
+    /// # Errors
+    /// Same as [`Self::locate_for_replica`].
+    pub fn locate_unsent(
+        &self,
+        replica: ReplicaState,
+        request: ReadRequest,
+        sent_end: Option<Offset>,
+        throttled_bytes: usize,
+        now: Millis,
+    ) -> Result<PartitionRead, PartitionError> {
         let mut state = self.leading(request.current_leader_epoch, now)?;
         let min_isr = usize::try_from(state.config.min_insync_replicas).unwrap_or(1);
         let is_excluded = !state.image.isr.contains(&replica.id)
@@ -111,6 +127,13 @@ impl Partition {
         let rate = rate.filter(|_| !is_exempt());
         self.apply_effects(&mut state, effects);
         state.waiters.wake_deleted();
+        let request = match sent_end {
+            None => request,
+            Some(offset) if is_member => {
+                ReadRequest { offset, last_fetched_epoch: LeaderEpoch::NONE, ..request }
+            }
+            Some(_) => ReadRequest { max_bytes: 0, min_one_batch: false, ..request },
+        };
         let mut read = match rate {
             Some(rate) => self.locate_throttled(&mut state, request, rate, throttled_bytes)?,
             None => self.read_open(&mut state, request)?,
@@ -119,7 +142,7 @@ impl Partition {
         // An in-sync follower reads what this process has just written.
         read.old_read.iter_mut().for_each(|old| old.is_critical = !is_member);
         // A follower outside the ISR may join with any fetch, so `has_more` keeps it checked on each one.
-        Ok(PartitionRead { has_more: read.has_more || !is_member, ..read })
+        Ok(PartitionRead { has_more: read.has_more || !is_member, is_in_sync: is_member, ..read })
     }
 
     fn locate_throttled(

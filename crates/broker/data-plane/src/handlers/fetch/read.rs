@@ -41,6 +41,7 @@ pub(super) enum ReadOutcome {
 pub(super) fn locate_one(
     partition: &Partition,
     params: FetchParams,
+    sent_end: Option<Offset>,
     room: Room,
     limits: Limits,
     now: Millis,
@@ -68,7 +69,7 @@ pub(super) fn locate_one(
                 log_start_offset: params.log_start_offset,
                 durable_end: params.durable_end,
             };
-            partition.locate_for_replica(replica, request, room.throttled_bytes, now)
+            partition.locate_unsent(replica, request, sent_end, room.throttled_bytes, now)
         }
     };
     match read {
@@ -104,6 +105,10 @@ fn epoch(number: i32) -> LeaderEpoch {
 impl ReadOutcome {
     pub(super) fn failed(error: ErrorCode) -> Self {
         Self::Failed { error, leader: LeaderIdAndEpoch::default(), log_start_offset: Offset::NONE }
+    }
+
+    pub(super) fn is_in_sync(&self) -> bool {
+        matches!(self, Self::Read(read) if read.is_in_sync)
     }
 
     /// Returns the facts that the session needs to decide whether the partition goes into the response.

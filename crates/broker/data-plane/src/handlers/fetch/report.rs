@@ -7,19 +7,19 @@
 
 use std::time::Duration;
 
-use model::{Offset, Uuid};
+use model::{BrokerEpoch, BrokerId, Millis, Offset, Uuid};
 use network::connection::Reply;
 use node::clock;
 use protocol::messages::fetch::FetchRequest;
 use protocol::tags;
-use replication::FetchIsolation;
+use replication::{FetchIsolation, Watching};
 use security::acl::{CLUSTER_NAME, ResourceType};
 use storage::fs::serving::{lock, try_nonblocking};
 
 use super::read::{Limits, Room, locate_one};
 use super::replica;
 use crate::Context;
-use crate::fetch_session::FetchKey;
+use crate::fetch_session::{FetchKey, FetchParams, FetchSession};
 
 pub(super) fn handle(context: &Context, request: &FetchRequest, entries: &[((Uuid, i32), Offset)]) -> Reply {
     let replica = replica(request);
@@ -36,19 +36,34 @@ pub(super) fn handle(context: &Context, request: &FetchRequest, entries: &[((Uui
         session.is_wait_ended = true;
         session.watch.wake();
     }
-    let limits =
-        Limits { max_bytes: 0, isolation: FetchIsolation::LogEnd, replica, may_follow: false, view: None };
     let now = clock::now();
     for &((topic_id, partition), durable_end) in entries {
         let key = FetchKey { topic_id, topic: Default::default(), partition };
-        let Some(requested) = session.partitions.mark_key(&key) else { continue };
-        requested.params.durable_end = durable_end;
-        // The fetch's next check of the partition repeats this, and reports any error.
-        if let Some(watching) = &requested.watching {
-            try_nonblocking(|| {
-                locate_one(watching.partition(), requested.params, Room::default(), limits, now)
-            });
-        }
+        acknowledge(&mut session, replica, &key, now, |params| params.durable_end = durable_end);
     }
     no_response
+}
+
+/// Updates the follower's position in a partition of its session, and lets it count towards the high watermark.
+pub(super) fn acknowledge(
+    session: &mut FetchSession,
+    replica: Option<(BrokerId, BrokerEpoch)>,
+    key: &FetchKey,
+    now: Millis,
+    update: impl FnOnce(&mut FetchParams),
+) {
+    let Some(requested) = session.partitions.mark_key(key) else { return };
+    update(&mut requested.params);
+    let limits =
+        Limits { max_bytes: 0, isolation: FetchIsolation::LogEnd, replica, may_follow: false, view: None };
+    let partition = requested.watching.as_ref().map(Watching::partition).filter(|it| !it.is_busy());
+    let found = partition.and_then(|partition| {
+        try_nonblocking(|| {
+            locate_one(partition, requested.params, requested.sent_end, Room::default(), limits, now)
+        })
+    });
+    // The fetch's next check of the partition repeats this, and reports any error.
+    if found.is_none() {
+        session.watch.wake();
+    }
 }

@@ -61,6 +61,8 @@ impl Fetch {
         }
         self.count();
         let mut session = self.session.session.lock();
+        let may_pipeline = self.may_pipeline() && !session.is_wait_ended;
+        session.is_wait_ended |= self.is_pipelined && !may_pipeline;
         for result in self.round.results().filter(|it| it.read().is_none_or(|read| read.slice.is_some())) {
             session.partitions.end_turn(result.slot);
         }
@@ -72,8 +74,14 @@ impl Fetch {
                 result.report_to(client, partition.params.fetch_offset.0);
             }
             if partition.record_for_response(&result.found.outcome()) || self.session.is_full {
-                let data =
+                let mut data =
                     result.found.to_data(partition.key.partition, self.limits.isolation, result.bytes());
+                if let (Some(sent_end), Some(read)) = (&mut partition.sent_end, result.read())
+                    && read.slice.is_some()
+                {
+                    data.unknown_tags.set(tags::READ_FROM, sent_end);
+                    sent_end.0 = sent_end.0.saturating_add_unsigned(read.offset_count);
+                }
                 push(&mut responses, &partition.key, data);
                 match (result.parts, result.found) {
                     (Some(parts), _) => slices.extend(parts),
@@ -104,6 +112,10 @@ impl Fetch {
         if self.takes_reports {
             response.unknown_tags.mark(tags::DURABLE_ENDS);
             response.unknown_tags.mark(tags::END_WAIT);
+        }
+        if may_pipeline {
+            let held_us = u64::try_from(self.arrived.elapsed().as_micros()).unwrap_or(u64::MAX);
+            response.unknown_tags.set(tags::MAY_PIPELINE, &held_us);
         }
         if self.context.api_version >= 16 {
             fill_endpoints(&self.context, &mut response);

@@ -209,6 +209,7 @@ impl Fetch {
             };
             let (outcome, max_bytes) = (found.outcome(), clamp::limit(requested.params.max_bytes));
             self.round.is_urgent |= self.limits.replica.is_some() && requested.has_log_start_moved(&outcome);
+            self.round.is_urgent |= self.is_pipelined && !found.is_in_sync();
             requested.result_index =
                 self.round.add(PartitionResult::new(slot, partition.ok(), found, max_bytes), index);
             match partitions.note(slot, &outcome) {
@@ -238,14 +239,16 @@ impl Fetch {
             (skipped.has_more, skipped.throttled) = (true, Some(Throttled::Paused(BUSY_PAUSE)));
             return Some(ReadOutcome::Read(skipped));
         }
+        let params = requested.params;
+        let sent_end = self.is_pipelined.then(|| *requested.sent_end.get_or_insert(params.fetch_offset));
         if self.is_watching {
             let watching = requested.watching.take().filter(|watching| watching.is_of(partition));
             let watching = watching.unwrap_or_else(|| Watching::new(partition, watch, slot));
-            watching.arm(requested.params.fetch_offset, self.limits.isolation);
+            watching.arm(sent_end.unwrap_or(params.fetch_offset), self.limits.isolation);
             requested.watching = Some(watching);
         }
-        let (params, room) = (requested.params, self.round.room(self.limits.max_bytes));
-        let locate = || locate_one(partition, params, room, self.limits, now);
+        let room = self.round.room(self.limits.max_bytes);
+        let locate = || locate_one(partition, params, sent_end, room, self.limits, now);
         let found = try_nonblocking(|| self.locate_or_redirect(partition, requested, locate));
         self.round.is_cut_short = found.is_none();
         let found =

@@ -42,6 +42,8 @@ impl RequestStamp {
 
     /// Records that the response became ready at `now`, after stage 1 ended at `handled`.
     pub(crate) fn answered_later(&mut self, handled: Instant, now: Instant) {
+        // A pipelined fetch counts as received when its turn comes.
+        let handled = handled.max(self.received);
         self.first_stage_us = micros(handled.saturating_duration_since(self.received));
         self.waited_for = Wait::SecondStage;
         self.waited_us = micros(now.saturating_duration_since(handled));

@@ -1,4 +1,4 @@
-//! The leader's side of a throttled move, in simulated time.
+//! The leader's side of pipelined fetches, and of a throttled move in simulated time.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -18,11 +18,15 @@ const FOLLOWER: BrokerId = BrokerId(2);
 
 /// Returns a leader whose log takes more than ten seconds to move.
 fn leader() -> Arc<Partition> {
+    leader_with(&[])
+}
+
+fn leader_with(in_sync_followers: &[BrokerId]) -> Arc<Partition> {
     let (config, me) = (LogConfig { flush_messages: i64::MAX, ..LogConfig::default() }, BrokerId(1));
     let image = PartitionImage {
         replicas: vec![me, FOLLOWER],
         adding: vec![FOLLOWER],
-        isr: vec![me],
+        isr: [&[me], in_sync_followers].concat(),
         leader: Some(me),
         move_terms: MoveTerms { bytes_per_second: i64::try_from(RATE).unwrap(), ..MoveTerms::default() },
         ..Default::default()
@@ -38,16 +42,14 @@ fn leader() -> Arc<Partition> {
     partition
 }
 
+fn follower_at(durable_end: Offset) -> ReplicaState {
+    ReplicaState { id: FOLLOWER, broker_epoch: BrokerEpoch(1), log_start_offset: Offset(0), durable_end }
+}
+
 fn locate(leader: &Partition, offset: Offset, throttled_bytes: usize) -> PartitionRead {
-    let replica = ReplicaState {
-        id: FOLLOWER,
-        broker_epoch: BrokerEpoch(1),
-        log_start_offset: Offset(0),
-        durable_end: offset,
-    };
     let request =
         ReadRequest { min_one_batch: throttled_bytes == 0, ..ReadRequest::by_leader(offset, 1 << 20) };
-    leader.locate_for_replica(replica, request, throttled_bytes, NOW).unwrap()
+    leader.locate_for_replica(follower_at(offset), request, throttled_bytes, NOW).unwrap()
 }
 
 #[tokio::test(start_paused = true)]
@@ -78,4 +80,13 @@ fn the_partitions_of_a_response_share_its_limit() {
     let first = locate(&leader, Offset(0), 0).slice.unwrap().len();
     let second = locate(&leader, Offset(0), first);
     assert!(first <= RATE / 4 && second.slice.is_none() && second.has_more);
+}
+
+#[test]
+fn records_in_flight_are_neither_sent_again_nor_committed() {
+    let (replica, request) = (follower_at(Offset(10)), ReadRequest::by_leader(Offset(10), 1 << 20));
+    let read = leader_with(&[FOLLOWER]).locate_unsent(replica, request, Some(Offset(200)), 0, NOW).unwrap();
+    assert_eq!((read.high_watermark, read.offset_count, read.is_in_sync), (Offset(10), 50, true));
+    let outside_isr = leader().locate_unsent(replica, request, Some(Offset(200)), 0, NOW).unwrap();
+    assert!(outside_isr.slice.is_none() && !outside_isr.is_in_sync);
 }
