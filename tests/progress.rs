@@ -10,6 +10,12 @@ fn replicas_are_copied_once_and_within_their_throttles() {
 
 #[test]
 #[ignore = "tier 2: needs python"]
+fn a_distant_follower_has_several_responses_in_flight_and_none_counts_as_replicated() {
+    Tool::progress("pipelined").succeeds();
+}
+
+#[test]
+#[ignore = "tier 2: needs python"]
 fn backlogs_are_read_once_and_no_partition_starves() {
     Tool::progress("backlogs").succeeds();
 }

@@ -1,13 +1,12 @@
 """Delays the packets that are routed into the device `slow`, for kernels without netem. Ends when its input is closed.
 
-delay_line.py MILLISECONDS
+Each line of input sets the delay, in milliseconds.
 """
 
 import fcntl
 import os
 import select
 import struct
-import sys
 import time
 from collections import deque
 
@@ -16,7 +15,7 @@ STDIN = 0
 
 
 def main() -> None:
-    delay = float(sys.argv[1]) / 1000
+    delay = 0.0
     device = os.open("/dev/net/tun", os.O_RDWR)
     fcntl.ioctl(device, TUNSETIFF, struct.pack("16sH", b"slow", IFF_TUN | IFF_NO_PI))
     print("ready", flush=True)
@@ -27,7 +26,10 @@ def main() -> None:
         if device in ready:
             packets.append((time.monotonic() + delay, os.read(device, 65536)))
         if STDIN in ready:
-            sources = []
+            if lines := os.read(STDIN, 4096).split():
+                delay = float(lines[-1]) / 1000
+            else:
+                sources = []
         while packets and packets[0][0] <= time.monotonic():
             os.write(device, packets.popleft()[1])
 

@@ -22,6 +22,8 @@ CLIENT = 249
 BROKER_PORT, CONTROLLER_PORT, METRICS_PORT, REGISTRY_PORT = 9092, 9093, 9644, 8081
 NODE_PORTS = (BROKER_PORT, CONTROLLER_PORT)
 ROUTER = "10.77.0.254"
+# As in a cloud network. Smaller packets would make the delay line the bottleneck.
+MTU = 9000
 
 Hosts = int | list[int]
 
@@ -70,11 +72,15 @@ class RoutedCluster(Cluster):
         super().__init__(brokers, controllers, config)
         self._rules: list[str] = []
         self._repairs: list[Callable[[], object]] = []
-        self._is_delayed = False
+        self._delay_line: subprocess.Popen[bytes] | None = None
+        self._distance_ms = 0.0
         self._router = Namespace()
         settings = ("ip_forward=1", "conf.all.rp_filter=0", "conf.default.rp_filter=0", "icmp_ratelimit=0")
         self._router.run("sysctl", "-qw", *(f"net.ipv4.{setting}" for setting in settings))
         self._namespaces = {host: self._add_host(host) for host in [CLIENT, *self.nodes]}
+        self.enter_client_network()
+
+    def enter_client_network(self) -> None:
         self._namespaces[CLIENT].enter()
 
     def _add_host(self, host: int) -> Namespace:
@@ -82,13 +88,13 @@ class RoutedCluster(Cluster):
         self._router.ip(
             f"link add {link} type veth peer name eth0 netns {namespace.holder.pid}",
             f"addr add {ROUTER}/32 dev {link}",
-            f"link set {link} up",
+            f"link set {link} mtu {MTU} up",
             f"route add {ip_address(host)} dev {link}",
         )
         namespace.ip(
             "link set lo up",
             f"addr add {ip_address(host)}/32 dev eth0",
-            "link set eth0 up",
+            f"link set eth0 mtu {MTU} up",
             f"route add {ROUTER} dev eth0",
             f"route add 10.77.0.0/24 via {ROUTER}",
         )
@@ -112,6 +118,8 @@ class RoutedCluster(Cluster):
     def close(self) -> None:
         self.heal()
         super().close()
+        if self._delay_line:
+            self._delay_line.communicate()
         for namespace in [self._router, *self._namespaces.values()]:
             namespace.close()
 
@@ -146,24 +154,29 @@ class RoutedCluster(Cluster):
         hosts = [CLIENT, *self.nodes]
         self.drop(hosts, hosts, f"numgen random mod 100 < {percent}")
 
-    def delay(self, milliseconds: int) -> None:
-        """Delays every packet between two nodes. Does nothing if they are delayed already."""
-        if self._is_delayed:
-            return
-        command = [*self._router.prefix, sys.executable, str(Path(__file__).with_name("delay_line.py")), str(milliseconds)]
-        line = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+    def set_distance(self, milliseconds: float) -> None:
+        """Delays every packet between two nodes, also after `heal`."""
+        self._distance_ms = milliseconds
+        self._set_delay(milliseconds)
+
+    def delay(self, milliseconds: float) -> None:
+        """Delays every packet between two nodes."""
+        self._set_delay(milliseconds)
+        self._repairs.append(lambda: self._set_delay(self._distance_ms))
+
+    def _set_delay(self, milliseconds: float) -> None:
+        self._delay_line = self._delay_line or self._start_delay_line()
+        assert self._delay_line.stdin
+        self._delay_line.stdin.write(f"{milliseconds}\n".encode())
+
+    def _start_delay_line(self) -> subprocess.Popen[bytes]:
+        command = [*self._router.prefix, sys.executable, str(Path(__file__).with_name("delay_line.py"))]
+        line = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0)
         if not line.stdout or line.stdout.readline() != b"ready\n":
             raise RuntimeError("failed to start the delay line; it needs /dev/net/tun")
-        rules = [f"iif to-{source} to {ip_address(target)} lookup 100" for source in self.nodes for target in self.others(source)]
-        self._router.ip("link set slow up", "route add default dev slow table 100", *(f"rule add {rule}" for rule in rules))
-        self._is_delayed = True
-
-        def repair() -> None:
-            self._router.ip(*(f"rule del {rule}" for rule in rules))
-            line.communicate()
-            self._is_delayed = False
-
-        self._repairs.append(repair)
+        rules = [f"rule add iif to-{source} to {ip_address(target)} lookup 100" for source in self.nodes for target in self.others(source)]
+        self._router.ip(f"link set slow mtu {MTU} txqueuelen 10000 up", "route add default dev slow table 100", *rules)
+        return line
 
     def pause(self, node: int) -> None:
         process = self.processes[node]

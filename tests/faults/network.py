@@ -3,7 +3,8 @@
     python -m tests.faults.network FAULT...       these faults (or `all`) in turn, with default settings; prints how long each stalled the clients
     python -m tests.faults.network --random 600   overlapping faults and kills for 600 s, with short timeouts
 
-A stall's length never fails the run. The seed fixes the random faults, but not their timing.
+A stall's length never fails the run. The seed fixes the random faults, but not their timing. With an odd seed, a round trip between
+nodes takes 2 ms, so that followers pipeline their fetches.
 """
 
 import argparse
@@ -225,6 +226,8 @@ def main() -> int:
 
     signal.signal(signal.SIGTERM, lambda *_: sys.exit("terminated"))
     with RoutedCluster(options.brokers, options.controllers, SHORT_TIMEOUTS if options.random else {}) as cluster:
+        if options.seed % 2:
+            cluster.set_distance(1)
         anomalies = run_workloads(cluster, inject)
         cluster.keep = bool(anomalies)
     print("\n".join(anomalies) or "no anomaly")

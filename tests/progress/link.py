@@ -9,7 +9,7 @@ import time
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 
-from ..faults.wire import Address
+from ..faults.wire import Address, host_port
 from .gate import Gate
 
 ROUND_TRIP_S = 0.07
@@ -33,15 +33,26 @@ def frames(connection: socket.socket) -> Iterator[bytes]:
 class Link(socketserver.ThreadingTCPServer):
     daemon_threads, request_queue_size = True, 128
 
-    def __init__(self, broker: Address) -> None:
+    def __init__(self, broker: Address, round_trip_s: float = ROUND_TRIP_S) -> None:
         super().__init__(("127.0.0.1", 0), Relay)
         self.broker, self.address = broker, f"127.0.0.1:{self.server_address[1]}"
+        self.round_trip_s = round_trip_s
         self.gate: Gate[Exchange] = Gate()
         # Listed when the broker responds, before the delay and the gate.
         self.exchanges: list[Exchange] = []
         # Changes to the next request with each API key.
         self.edits: dict[int, Callable[[bytes], bytes]] = {}
         threading.Thread(target=self.serve_forever, daemon=True).start()
+
+    def between_brokers(self, properties: dict[str, object]) -> dict[str, object]:
+        """Returns a node's properties with an inter-broker listener behind this link."""
+        listeners = str(properties["listeners"])
+        return properties | {
+            "listeners": f"{listeners},DISTANT://{host_port(self.broker)}",
+            "advertised.listeners": f"{listeners},DISTANT://{self.address}",
+            "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,SASL_PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT,DISTANT:PLAINTEXT",
+            "inter.broker.listener.name": "DISTANT",
+        }
 
 
 class Relay(socketserver.BaseRequestHandler):
@@ -73,5 +84,5 @@ class Relay(socketserver.BaseRequestHandler):
         for frame in frames(broker):
             exchange = Exchange(self.api_keys.pop(frame[:4]), len(frame), self.client_address[1])
             self.server.exchanges.append(exchange)
-            self.responses.put((time.monotonic() + ROUND_TRIP_S, exchange, frame))
+            self.responses.put((time.monotonic() + self.server.round_trip_s, exchange, frame))
         self.responses.put(None)

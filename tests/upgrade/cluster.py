@@ -7,9 +7,12 @@ from typing import Any
 
 from ..faults import wire
 from ..faults.nodes import Cluster, free_ports
+from ..progress.link import Link
 
 # The limit of every wait. Only a failure reaches it.
 TIMEOUT_S = 180
+# Between the brokers, so that followers pipeline their fetches where both binaries can.
+ROUND_TRIP_S = 0.002
 DAY_MS = 86_400_000
 # The replicas of a topic with one partition for each node to lead.
 SPREAD = [[0, 1, 2], [1, 2, 0], [2, 0, 1]]
@@ -48,7 +51,8 @@ class MixedCluster(Cluster):
         super().__init__(3, config=SECURITY | FREQUENT_MAINTENANCE | FAST_REBALANCES | LONG_SESSIONS)
         self.binaries = dict.fromkeys(self.nodes, binary)
         # One call for all ports, so that they differ.
-        ports = free_ports(4 * len(self.nodes))
+        ports = free_ports(5 * len(self.nodes))
+        self.links = [Link(("127.0.0.1", ports.pop()), ROUND_TRIP_S) for _ in self.nodes]
         self._ports, self.sasl_ports, self.registry_ports = ports[::2], ports[1::4], ports[3::4]
         self.remote_store, self.table_store = self.dir / "remote", self.dir / "tables"
         self.remote_store.mkdir()
@@ -68,7 +72,7 @@ class MixedCluster(Cluster):
 
     def properties(self, node: int) -> dict[str, object]:
         properties = super().properties(node)
-        return properties | {
+        properties |= {
             "listeners": f"{properties['listeners']},SASL_PLAINTEXT://{self.sasl_address(node)}",
             "log.dirs": ",".join(map(str, self.log_dirs(node))),
             "transaction.max.timeout.ms": DAY_MS,
@@ -80,6 +84,7 @@ class MixedCluster(Cluster):
             "ottla.registry.security.listener.name": "PLAINTEXT",
             "ottla.registry.listener": f"127.0.0.1:{self.registry_ports[node]}",
         }
+        return self.links[node].between_brokers(properties)
 
     def command_prefix(self, node: int) -> list[str]:
         # Replaces the first word of the command, which is the current binary.

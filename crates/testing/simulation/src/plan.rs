@@ -25,6 +25,8 @@ pub(crate) struct Plan {
     pub(crate) is_tiered: bool,
     pub(crate) has_tables: bool,
     pub(crate) focus: Focus,
+    /// The time that a packet takes between two nodes. Distant followers pipeline their fetches.
+    pub(crate) distance_ms: u64,
     /// The settings that vary between runs.
     tuning: Settings,
 }
@@ -107,6 +109,7 @@ impl Plan {
                 || focus.allows_one_in(3),
             has_tables: focus == Focus::Tables || !focus.is_orderly() && focus.allows_one_in(3),
             focus,
+            distance_ms: pick(&[0, 0, 3, 10]),
             tuning: settings(&tuning),
         }
     }
@@ -123,6 +126,7 @@ impl Plan {
             is_tiered: true,
             has_tables: false,
             focus: Focus::Mixed,
+            distance_ms: 0,
             tuning: settings(&[
                 ("log.retention.check.interval.ms", "1000"),
                 ("log.cleaner.backoff.ms", "1000"),
@@ -145,6 +149,7 @@ impl Plan {
             is_tiered: false,
             has_tables: false,
             focus: Focus::Mixed,
+            distance_ms: 0,
             tuning: self.tuning.clone(),
         }
     }

@@ -66,8 +66,11 @@ pub(crate) enum Phase {
 
 impl World {
     pub(crate) fn new(plan: Plan) -> Self {
+        let nodes: Vec<Node> =
+            plan.nodes().into_iter().map(|id| Node::new(id, plan.settings_of(id))).collect();
+        nodes.iter().for_each(|node| node.machine.set_distance(Duration::from_millis(plan.distance_ms)));
         Self {
-            nodes: plan.nodes().into_iter().map(|id| Node::new(id, plan.settings_of(id))).collect(),
+            nodes,
             plan,
             clients: virtual_os::current_process().unwrap().machine(),
             store: ObjectStore::start(),

@@ -139,6 +139,11 @@ impl Machine {
         caller().state().machines[self.0].skew_ms = skew_ms;
     }
 
+    /// Delays the packets between two machines by the smaller of their distances, whatever their link.
+    pub fn set_distance(self, distance: Duration) {
+        caller().state().machines[self.0].distance = distance;
+    }
+
     /// Sets what happens to packets from this machine to `other`.
     pub fn set_link(self, other: Self, link: Link) {
         caller().state().links.insert((self.0, other.0), link);

@@ -24,6 +24,7 @@ impl State {
             is_on: true,
             next_port: 0,
             skew_ms: 0,
+            distance: Duration::ZERO,
         });
         id
     }
@@ -73,7 +74,9 @@ impl State {
     pub(crate) fn latency(&mut self, from: MachineId, to: Ipv4Addr) -> Duration {
         let link = self.link_to(from, to);
         let base = self.random.between(LATENCY_MICROS.0, LATENCY_MICROS.1).unsigned_abs();
-        Duration::from_micros(base) + link.unwrap_or_default().delay
+        let other = self.machine_at(from, to).filter(|to| *to != from);
+        let distance = other.map(|to| self.machines[from].distance.min(self.machines[to].distance));
+        Duration::from_micros(base) + distance.unwrap_or_default() + link.unwrap_or_default().delay
     }
 
     /// Stops a process for good, and closes its sockets. None of its threads may be ready.

@@ -92,6 +92,7 @@ pub(crate) struct MachineState {
     pub(crate) next_port: u16,
     /// How far both of its clocks are ahead.
     pub(crate) skew_ms: i64,
+    pub(crate) distance: Duration,
 }
 
 /// What happens to the packets that one machine sends to another.
