@@ -7,7 +7,7 @@ cd "$here/.."
 
 mapfile -t scripts < <(find .ci benches docker tests -name '*.sh' -o -path '.ci/run' -o -path 'docker/shell/usr/bin/*' -o -path 'docker/packaging/debian/p*')
 shellcheck -S warning "${scripts[@]}"
-mapfile -t scripts < <(find docker tests -name '*.py')
+mapfile -t scripts < <(find benches docker tests -name '*.py')
 "$bin/ruff" check --quiet --no-cache "${scripts[@]}"
 "$bin/mypy" --ignore-missing-imports --explicit-package-bases --no-error-summary --cache-dir=/dev/null "${scripts[@]}"
 cc -O2 -Wall -Wextra -Werror -S -o /dev/null tests/faults/volatile_drive.c

@@ -89,6 +89,7 @@ static void report(double sync_seconds, int64_t missing) {
     figure("seconds", span, 1);
     figure("ack_mean_ms", acknowledged.sum / 1e6 / acknowledged.count, 0);
     figure("ack_p50_ms", percentile_ms(&acknowledged, .5), 0);
+    figure("ack_p90_ms", percentile_ms(&acknowledged, .9), 0);
     figure("ack_p99_ms", percentile_ms(&acknowledged, .99), 0);
     figure("ack_p999_ms", percentile_ms(&acknowledged, .999), 0);
     figure("ack_max_ms", acknowledged.max / 1e6, 1);
