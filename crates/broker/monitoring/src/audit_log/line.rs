@@ -3,7 +3,7 @@
 use node::authorization::audit::Entry;
 use serde::Serialize;
 
-/// An entry as written to the topic. The fields are documented in `docs/security.md`: do not remove one or
+/// An entry as written to the topic. The fields are documented in `docs/audit-log.md`: do not remove one or
 /// change its meaning.
 #[derive(Serialize)]
 pub(super) struct Line<'a> {
@@ -90,10 +90,10 @@ mod tests {
         entry.change = Some(Change { description: "delete topic".to_owned(), error: Some("UNKNOWN") });
         let line = serde_json::to_string(&Line::new(&entry, 7)).unwrap();
         assert!(line.ends_with(r#""dropped":1,"change":"delete topic","error":"UNKNOWN"}"#), "{line}");
-        let page = include_str!("../../../../../docs/security.md");
+        let page = include_str!("../../../../../docs/audit-log.md");
         let fields: serde_json::Value = serde_json::from_str(&line).unwrap();
         for field in fields.as_object().unwrap().keys() {
-            assert!(page.contains(&format!("| `{field}` |")), "docs/security.md does not know {field}");
+            assert!(page.contains(&format!("| `{field}` |")), "docs/audit-log.md does not know {field}");
         }
     }
 }

@@ -1,5 +1,5 @@
 //! The permissions that each API requires. This table both authorizes requests and generates the one in
-//! `docs/security.md`. Each entry needs a request in `server/tests/handlers/authorization`, which proves that it
+//! `docs/permissions.md`. Each entry needs a request in `server/tests/handlers/authorization`, which proves that it
 //! is enforced.
 
 use network::api_id::ApiId;

@@ -71,7 +71,7 @@ fn cells(permissions: &[Permission]) -> [String; 3] {
 /// Run with `UPDATE=1` to regenerate the table.
 #[test]
 fn manual_matches_the_permission_table() {
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../docs/security.md");
+    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../docs/permissions.md");
     let page = std::fs::read_to_string(&path).unwrap();
     let (before, shown) = page.split_once(HEADING).unwrap();
     let end = shown.find("\n\n").map_or(shown.len(), |end| end + 1);
