@@ -37,13 +37,22 @@ WORKDIR /opt/kafka
 
 FROM rust:1.95-bookworm AS build
 WORKDIR /source
-COPY . .
+# Only what the compiler reads, so that no other change repeats the compile. Cargo needs a manifest and a target for each workspace member.
+COPY Cargo.toml Cargo.lock ./
+COPY .cargo .cargo
+COPY benches/Cargo.toml benches/
+COPY tests/Cargo.toml tests/
+RUN mkdir benches/src tests/src && touch benches/src/lib.rs tests/src/lib.rs
+COPY docker/build-jobs.sh docker/
+COPY crates crates
 # The commit for `ottla version`, because the build context has no .git: --build-arg OTTLA_COMMIT=$(git rev-parse --short=12 HEAD)
 ARG OTTLA_COMMIT
 # The Compose files choose `release`, which compiles faster.
 ARG PROFILE=dist
-RUN cargo build --profile "$PROFILE" --locked --bin ottla && docker/pack.sh "target/$PROFILE/ottla" /image \
-    && cp -a /image /shell && docker/pack-shell.sh /shell && rm -r target
+RUN cargo build --jobs "$(docker/build-jobs.sh)" --profile "$PROFILE" --locked --bin ottla && mv "target/$PROFILE/ottla" /ottla && rm -r target
+COPY LICENSE NOTICE ./
+COPY docker docker
+RUN docker/pack.sh /ottla /image && cp -a /image /shell && docker/pack-shell.sh /shell
 
 FROM base AS shell
 COPY --from=build /shell /
