@@ -3,23 +3,14 @@
 # Prints SKIPPED and exits with 77 if no daemon can run: without root, or if the kernel does not allow it.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
-program=${CARGO_TARGET_DIR:-$PWD/target}/debug/ottla
+program=${OTTLA_BIN:-${CARGO_TARGET_DIR:-$PWD/target}/debug/ottla}
 python=${OTTLA_CACHE:-$HOME/.cache/ottla}/venv/bin/python
-skip() { echo "SKIPPED: $1"; exit 77; }
-
-[ "$(id -u)" = 0 ] || skip "a docker daemon needs root"
-command -v dockerd > /dev/null || skip "needs docker; see tests/install.sh"
-command -v ip > /dev/null || skip "needs ip; see tests/install.sh"
-# The daemon adds interfaces and firewall rules. Other tests must not see them: Chromium aborts its requests whenever an interface appears.
-if [ -z "${OTTLA_PRIVATE_NETWORK:-}" ]; then
-  unshare --net true || skip "a network namespace cannot be created here"
-  OTTLA_PRIVATE_NETWORK=1 exec unshare --net bash tests/packaging/docker.sh
-fi
-ip link set lo up
+source tests/packaging/daemon.sh
+enter_private_network tests/packaging/docker.sh
 
 work=$(mktemp -d)
-daemon='' running=''
-export DOCKER_HOST=unix://$work/docker.sock DOCKER_BUILDKIT=0 COMPOSE_DOCKER_CLI_BUILD=0 OTTLA_IMAGE=ottla-test
+running=''
+export DOCKER_BUILDKIT=0 COMPOSE_DOCKER_CLI_BUILD=0 OTTLA_IMAGE=ottla-test
 export COMPOSE_PROJECT_NAME=ottla-test
 file=docker/compose.yaml
 compose() { docker-compose --log-level ERROR -f "$file" "$@"; }
@@ -29,23 +20,13 @@ finish() {
     [ $code = 0 ] || compose logs --tail 40 || true
     compose down -v --timeout 5 > /dev/null 2>&1 || true
   fi
-  if [ -n "$daemon" ]; then
-    docker ps -aq | xargs -r docker rm -f > /dev/null 2>&1 || true
-    kill "$daemon"; wait "$daemon" 2> /dev/null || true
-  fi
+  stop_daemon
   rm -rf "$work"
   exit $code
 }
 trap finish EXIT
 
-dockerd --data-root "$work/data" --exec-root "$work/exec" --pidfile "$work/pid" -H "$DOCKER_HOST" > "$work/log" 2>&1 &
-daemon=$!
-for _ in $(seq 300); do
-  docker info > /dev/null 2>&1 && break
-  kill -0 "$daemon" 2> /dev/null || { tail -n 3 "$work/log"; daemon=''; skip "the docker daemon does not start here"; }
-  sleep 0.2
-done
-docker info > /dev/null 2>&1 || skip "the docker daemon does not answer here"
+start_daemon "$work" "$work/data"
 
 docker/pack.sh "$program" "$work/image"
 docker build -q -f docker/Dockerfile --target local -t "$OTTLA_IMAGE" "$work/image"
@@ -57,10 +38,9 @@ kerberos=$(docker run --rm --network none "$OTTLA_IMAGE" /usr/local/bin/ottla to
 export OTTLA_PORT_1=20001 OTTLA_PORT_2=20002 OTTLA_PORT_3=20003
 export OTTLA_REGISTRY_PORT_1=20011 OTTLA_REGISTRY_PORT_2=20012 OTTLA_REGISTRY_PORT_3=20013
 export OTTLA_CONSOLE_PORT_1=20021 OTTLA_CONSOLE_PORT_2=20022 OTTLA_CONSOLE_PORT_3=20023
+export OTTLA_METRICS_PORT_1=20041 OTTLA_METRICS_PORT_2=20042 OTTLA_METRICS_PORT_3=20043
 single=20031
 
-# until WHAT COMMAND…: retries COMMAND, with a timeout that is generous even for a slow machine.
-until_so() { what=$1; shift; for _ in $(seq 600); do "$@" > /dev/null 2>&1 && return; sleep 0.2; done; echo "never: $what" >&2; return 1; }
 # numbers BROKERS TOPIC COUNT: reads COUNT records rather than to the end offset, which a new leader does not know at first.
 numbers() { timeout 120 kcat -b "$1" -C -q -c "$3" -t "$2" -o beginning -X topic.metadata.refresh.interval.ms=1000 | sort -n | paste -sd ' '; }
 healthy() { until_so "$1 is healthy" sh -c "[ \"\$(docker inspect -f '{{.State.Health.Status}}' ottla-test_${1}_1)\" = healthy ]"; }
@@ -73,7 +53,6 @@ console() { curl --silent --noproxy '*' --header 'X-Ottla-Console: 1' "${@:4}" "
 console_is_whole() {
   [[ $(console "$1" "$2" log-dirs "${@:4}") == *'"missing":[]'* && $(console "$1" "$2" "topics/$3/messages" "${@:4}") == *'"offset":'* ]]
 }
-expect() { [ "$2" = "$3" ] || { printf '%s\n  expected %s\n  found    %s\n' "$1" "$2" "$3" >&2; exit 1; }; }
 
 echo "one container, as apache/kafka is started"
 docker run -d --name single -p "127.0.0.1:$single:$single" -p "127.0.0.1:$OTTLA_REGISTRY_PORT_1:8081" -p "127.0.0.1:$OTTLA_CONSOLE_PORT_1:9645" \
