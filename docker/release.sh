@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Builds every artifact of a release into an empty directory, and publishes nothing. See docs/contributing.md.
 #
-#   docker/release.sh DIR               compiles for Linux on x86_64 and aarch64; run it on x86_64
+#   docker/release.sh DIR               packs the release check's binary, and compiles one for aarch64; run it on x86_64
 #   docker/release.sh DIR PROGRAM...    packs binaries that are already built, one per architecture
 set -euo pipefail
 [[ $# -ge 1 && $1 != -* ]] || { echo "usage: docker/release.sh DIR [PROGRAM...]" >&2; exit 2; }
@@ -27,10 +27,10 @@ trap 'rm -rf "$work"' EXIT
 
 compile() {
   local target=${CARGO_TARGET_DIR:-$PWD/target} arm=aarch64-unknown-linux-gnu
-  docker/build-dist.sh
+  programs=("$(docker/release-binary.sh)")
   # Without profile-guided optimisation, because its loads cannot run here.
   docker/cross-build.sh $arm build --locked --profile dist --bin ottla
-  programs=("$target/dist/ottla" "$target/$arm/dist/ottla")
+  programs+=("$target/$arm/dist/ottla")
 }
 
 # save_image STAGE TAG PROGRAM FILE: builds an image from $work/image, and saves it for `docker load`.

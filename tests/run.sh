@@ -6,6 +6,7 @@
 # Steps: format clippy tier1 benches lints deny docs manual chart tier2 routine incidents. All of them run unless some are named.
 # The wide steps run only if they are named: kafka packages containers matrix legacy upgrade codec.
 # --install installs missing system packages. Without it they are listed, and whatever needs them is reported as skipped.
+# OTTLA_BIN is the absolute path of a binary to test instead of the debug build.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
@@ -31,6 +32,7 @@ is_chosen() {
 }
 
 tools=${OTTLA_CACHE:-$HOME/.cache/ottla}/tools/bin
+binary=${OTTLA_BIN:-${CARGO_TARGET_DIR:-$PWD/target}/debug/ottla}
 logs=$(mktemp -d)
 trap 'rm -rf "$logs"' EXIT
 # Clippy runs as part of the build; `cargo clippy` would compile everything once more. All steps share this one build.
@@ -66,40 +68,38 @@ step_deny() { cargo fetch --locked; "$tools/cargo-deny" --frozen --log-level err
 step_docs() { RUSTDOC=$PWD/tests/rustdoc.sh cargo test --locked --workspace --doc --no-fail-fast --quiet; }
 step_manual() {
   needs curl go java openssl python
-  OTTLA_BIN=${OTTLA_BIN:-${CARGO_TARGET_DIR:-$PWD/target}/debug/ottla} "${OTTLA_CACHE:-$HOME/.cache/ottla}/venv/bin/python" -B -m tests.docs.check
+  OTTLA_BIN=$binary "${OTTLA_CACHE:-$HOME/.cache/ottla}/venv/bin/python" -B -m tests.docs.check
 }
-step_kafka() { needs java; OTTLA_BINARY=${CARGO_TARGET_DIR:-$PWD/target}/debug/ottla tests/kafka-tests/run.sh quick; }
+step_kafka() { needs java; OTTLA_BINARY=$binary tests/kafka-tests/run.sh quick; }
 step_packages() { needs python; tests/packaging/packages.sh; }
 step_chart() {
   local cache=${OTTLA_CACHE:-$HOME/.cache/ottla}
   needs python
   [ -x "$cache/helm/bin/helm" ] || { echo "SKIPPED: needs micromamba, which installs Helm"; exit $SKIPPED; }
-  OTTLA_BIN=${OTTLA_BIN:-${CARGO_TARGET_DIR:-$PWD/target}/debug/ottla} HELM=$cache/helm/bin/helm "$cache/venv/bin/python" -B tests/packaging/chart.py
+  OTTLA_BIN=$binary HELM=$cache/helm/bin/helm "$cache/venv/bin/python" -B tests/packaging/chart.py
 }
 step_containers() { needs docker kcat python; tests/packaging/docker.sh; }
 step_routine() {
   needs go java kcat node python rdkafka
-  OTTLA_BIN=${OTTLA_BIN:-${CARGO_TARGET_DIR:-$PWD/target}/debug/ottla} \
-    "${OTTLA_CACHE:-$HOME/.cache/ottla}/venv/bin/python" -B -m tests.routine maintenance restart
+  OTTLA_BIN=$binary "${OTTLA_CACHE:-$HOME/.cache/ottla}/venv/bin/python" -B -m tests.routine maintenance restart
 }
 # A selection. The release check runs all.
 step_incidents() {
   needs java python
-  OTTLA_BIN=${OTTLA_BIN:-${CARGO_TARGET_DIR:-$PWD/target}/debug/ottla} "${OTTLA_CACHE:-$HOME/.cache/ottla}/venv/bin/python" -B -m tests.incidents \
+  OTTLA_BIN=$binary "${OTTLA_CACHE:-$HOME/.cache/ottla}/venv/bin/python" -B -m tests.incidents \
     poison_in_one_partition poison_before_any_commit dead_consumer abandoned_transaction records_too_large wrong_password missing_acl
 }
 step_legacy() {
   needs go java python
   command -v micromamba > /dev/null || { echo "SKIPPED: needs micromamba, which installs an old Python"; exit $SKIPPED; }
   tests/clients/old/install.sh
-  OTTLA_BIN=${OTTLA_BIN:-${CARGO_TARGET_DIR:-$PWD/target}/debug/ottla} "${OTTLA_CACHE:-$HOME/.cache/ottla}/venv/bin/python" -B -m tests.clients.old
+  OTTLA_BIN=$binary "${OTTLA_CACHE:-$HOME/.cache/ottla}/venv/bin/python" -B -m tests.clients.old
 }
 step_upgrade() {
   local previous
   needs python
   previous=$(tests/upgrade/previous.sh)
-  OTTLA_PREVIOUS_BIN=$previous OTTLA_BIN=${OTTLA_BIN:-${CARGO_TARGET_DIR:-$PWD/target}/debug/ottla} \
-    "${OTTLA_CACHE:-$HOME/.cache/ottla}/venv/bin/python" -B -m tests.upgrade
+  OTTLA_PREVIOUS_BIN=$previous OTTLA_BIN=$binary "${OTTLA_CACHE:-$HOME/.cache/ottla}/venv/bin/python" -B -m tests.upgrade
 }
 
 step_tier2() { run_marked_tests tier2; }
@@ -163,7 +163,9 @@ run format
 run clippy
 run tier1
 run benches
-! is_chosen manual kafka packages chart containers tier2 routine incidents matrix legacy upgrade || cargo test --locked --no-run --quiet
+if is_chosen tier2 matrix || { [ -z "${OTTLA_BIN:-}" ] && is_chosen manual kafka packages chart containers routine incidents legacy upgrade; }; then
+  cargo test --locked --no-run --quiet
+fi
 # The static checks compute while the system tests mostly wait, so they run side by side, at a lower priority. They must end before
 # `tier2` starts, which needs Cargo's lock on the build directory.
 (renice -n 15 -p $BASHPID > /dev/null; run docs; run lints; run chart; run deny) > "$logs/static" 2>&1 &

@@ -3,7 +3,7 @@
 # Prints SKIPPED and exits with 77 without root, without dpkg, or if Ottla is already installed.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
-program=${CARGO_TARGET_DIR:-$PWD/target}/debug/ottla
+program=${OTTLA_BIN:-${CARGO_TARGET_DIR:-$PWD/target}/debug/ottla}
 skip() { echo "SKIPPED: $1"; exit 77; }
 
 [ "$(id -u)" = 0 ] || skip "installing a package needs root"

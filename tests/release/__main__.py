@@ -1,7 +1,6 @@
 """The steps of the release check. See docs/testing.md."""
 
 import os
-import shlex
 import sys
 from pathlib import Path
 
@@ -11,23 +10,28 @@ ROOT = Path(__file__).resolve().parents[2]
 TARGET = ROOT / os.environ.get("CARGO_TARGET_DIR", "target")
 # With these, a test would run another program, reuse old results, or rewrite what it should compare.
 IGNORED_VARIABLES = ["OTTLA_BIN", "OTTLA_TEST_BROKER", "SUBJECT", "RECORD", "UPDATE", "RESUME", "RETRY"]
-# The build of tests/run.sh, so that the steps share it.
-BUILD = f"RUSTC_WORKSPACE_WRAPPER=clippy-driver cargo test --locked --no-run; export OTTLA_BIN={shlex.quote(str(TARGET))}/debug/ottla"
+# Sets the optimised binary, and logs its checksum. `export NAME=$(...)` would hide a failure.
+BINARY = "OTTLA_BIN=$(docker/release-binary.sh); export OTTLA_BIN"
+BUILD = Step("build", f'tests/release/install.sh; {BINARY}; docker/check-symbols.sh "$OTTLA_BIN"')
 # The hour of seeds is split into steps, so that an interruption loses at most one.
 SEED_STEPS, SEED_SECONDS = 12, 300
 
 
+def on_binary(name: str, command: str, success: str = "") -> Step:
+    return Step(name, f"{BINARY}; {command}", success, needs=BUILD)
+
+
 def wide(name: str) -> Step:
-    return Step(f"wide-{name}", f"exec bash tests/run.sh {name}", rf"^{name} +\d+ s  ok$")
+    return on_binary(f"wide-{name}", f"exec bash tests/run.sh {name}", rf"^{name} +\d+ s  ok$")
 
 
 def neighbour(name: str) -> Step:
-    return Step(f"neighbours-{name}", f"{BUILD}; exec tests/neighbours/run.sh {name}")
+    return on_binary(f"neighbours-{name}", f"exec tests/neighbours/run.sh {name}")
 
 
 def module(name: str, command: str) -> Step:
     python = '"${OTTLA_CACHE:-$HOME/.cache/ottla}/venv/bin/python"'
-    return Step(name, f"tests/install.sh; {BUILD}; exec {python} -B -m tests.{command}")
+    return on_binary(name, f"tests/install.sh; exec {python} -B -m tests.{command}")
 
 
 def faults(name: str, command: str) -> Step:
@@ -42,6 +46,9 @@ def seeds(number: int) -> Step:
 
 
 STEPS = [
+    Step("scripts", "exec python3 -B -m unittest tests.release.test_scripts"),
+    BUILD,
+    on_binary("publish", "tests/install.sh; exec tests/packaging/publish.sh"),
     *map(wide, ["kafka", "packages", "containers", "matrix", "legacy", "upgrade"]),
     module("incidents", "incidents"),
     module("routine-all", "routine"),
@@ -52,8 +59,9 @@ STEPS = [
     *(faults(f"damage-{scope}", f"damage --scope {scope}") for scope in ["node", "operator", "remedies"]),
     faults("power-cuts-loop", "power_cuts --cuts 30"),
     faults("power-cuts-volatile", "power_cuts --cuts 30 --volatile-cache"),
-    # After the steps that run the debug binary, because it relinks that.
+    # After wide-matrix, whose test program it relinks.
     wide("codec"),
+    Step("compose", "tests/release/install.sh; exec tests/packaging/compose-build.sh"),
     *map(seeds, range(1, SEED_STEPS + 1)),
 ]
 

@@ -24,6 +24,8 @@ class Step:
     """A Bash script. Its environment has CODE_HASH."""
     success: str = ""
     """A pattern that the output must have, for a command that can succeed without testing anything."""
+    needs: "Step | None" = None
+    """An earlier step that must have passed. Choosing this step chooses that one too."""
 
     def is_named(self, name: str) -> bool:
         return f"{self.name}-".startswith(f"{name}-")
@@ -98,9 +100,11 @@ class Check:
                 signal.signal(number, lambda *_: sys.exit("interrupted; run the same command to continue"))
 
         code = self.code_hash()
-        chosen = [step for step in self.steps if not options.names or any(map(step.is_named, options.names))]
+        named = [step for step in self.steps if not options.names or any(map(step.is_named, options.names))]
+        chosen = [step for step in self.steps if step in named or any(other.needs == step for other in named)]
         for step in chosen:
-            if not options.status and PASSED not in self.outcomes(step, code):
+            is_ready = step.needs is None or PASSED in self.outcomes(step.needs, code)
+            if not options.status and is_ready and PASSED not in self.outcomes(step, code):
                 self.run(step, code)
         print(f"== results in {self.results / code}")
         for step in chosen:

@@ -28,8 +28,11 @@ class ReleaseCheck(unittest.TestCase):
         """Returns the exit code, and the names of the steps that ran."""
         ran = self.root / "target/ran"
         ran.write_text("")
-        traced = [Step(step.name, f"echo {step.name} >> target/ran; {step.command}", step.success) for step in steps]
-        return Check(self.root, self.root / "target/results", traced).main(list(arguments)), ran.read_text().split()
+
+        def traced(step: Step) -> Step:
+            return Step(step.name, f"echo {step.name} >> target/ran; {step.command}", step.success, step.needs and traced(step.needs))
+
+        return Check(self.root, self.root / "target/results", list(map(traced, steps))).main(list(arguments)), ran.read_text().split()
 
     def test_a_pass_counts_until_the_code_changes(self) -> None:
         steps = [Step("a", "true")]
@@ -66,6 +69,13 @@ class ReleaseCheck(unittest.TestCase):
         self.assertNotIn("has passed", self.output.getvalue())
         self.assertEqual(self.check(steps), (0, ["b"]))
         self.assertIn("has passed", self.output.getvalue())
+
+    def test_a_step_runs_only_after_the_build_has_passed(self) -> None:
+        build = Step("build", "test -e target/fixed")
+        steps = [build, Step("a", "true", needs=build), Step("b", "true")]
+        self.assertEqual(self.check(steps), (1, ["build", "b"]))
+        self.shell("touch target/fixed")
+        self.assertEqual(self.check(steps, "a"), (0, ["build", "a"]))
 
     def test_the_hour_of_seeds_continues_after_an_interruption(self) -> None:
         cargo = self.root / "target/cargo"
