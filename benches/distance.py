@@ -33,7 +33,7 @@ LOADS = {
     "light": Load("250 records/s", "-p 3 -c 10 -B 0 -s 100 -P -r 250", LATENCY),
     "busy": Load("2,000 records/s", "-p 3 -c 50 -B 0 -s 100 -P -r 2000", LATENCY),
     "small-batches": Load("five batches of 16 KiB in flight", "-p 1", {"MB_per_s": "MB/s"}),
-    "large-batches": Load("five batches of 1 MB in flight", "-p 1 -B 1000000 -M 512", {"MB_per_s": "MB/s"}),
+    "large-batches": Load("five batches of 1 MB in flight", "-p 1 -B 1000000 -M 1024", {"MB_per_s": "MB/s"}),
 }
 # The kernel then grows the buffers as it does for Ottla.
 TUNED = dict.fromkeys(["socket.send.buffer.bytes", "socket.receive.buffer.bytes", "replica.socket.receive.buffer.bytes"], -1)
