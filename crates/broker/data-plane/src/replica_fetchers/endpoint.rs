@@ -309,8 +309,8 @@ impl PeerEndpoint {
         interrupted: impl Future<Output = ()>,
     ) -> Result<FetchResponse, PeerError> {
         request.unknown_tags.mark(tags::PIPELINED);
-        request.max_bytes /= i32::from(pipeline::DEPTH);
-        while self.pipeline.has_room() {
+        request.max_bytes /= i32::from(pipeline::DEPTH_MAX);
+        for _ in 0..self.pipeline.missing() {
             let sent_at = Instant::now();
             self.pipeline.push(sent_at, client.send_pipelined(timeout, VERSION, &request).await?);
             request.topics.clear();

@@ -17,12 +17,10 @@ use protocol::{Records, tags};
 use replication::follower::FetchPosition;
 use tokio::time::Instant;
 
-/// Number of outstanding fetches. They share `replica.fetch.response.max.bytes`, whose default leaves each enough for a batch of 1 MiB.
-pub(super) const DEPTH: u8 = 8;
-/// With a nearer leader, more and smaller responses would cost CPU time and save little waiting.
-const ROUND_TRIP_MIN: Duration = Duration::from_millis(1);
-/// How long one short round trip shows that the leader is near. Long ones prove little, because load causes them too.
-const NEAR_FOR: Duration = Duration::from_secs(3);
+/// Limit on the outstanding fetches. They share `replica.fetch.response.max.bytes`, whose default leaves each enough for a batch of 1 MiB.
+pub(super) const DEPTH_MAX: u8 = 8;
+/// The shortest round trip within this time counts as the leader's distance. Longer ones prove little, because load causes them too.
+const DISTANCE_WINDOW: Duration = Duration::from_secs(3);
 /// Minimum time between two pipelines. The end of each costs a round trip and a check of all partitions.
 const RESTART_DELAY: Duration = Duration::from_secs(1);
 
@@ -32,7 +30,9 @@ pub(super) struct Pipeline {
     epoch: Option<i32>,
     /// The epoch of the last response, if the leader allowed a pipeline in it.
     offered_epoch: Option<i32>,
-    paused_until: Option<Instant>,
+    ended_at: Option<Instant>,
+    /// When a round trip last took as many whole milliseconds as the index.
+    round_trip_seen_at: [Option<Instant>; DEPTH_MAX as usize],
     /// The pending responses with the times of their requests, oldest first.
     in_flight: VecDeque<(Instant, ResponseFuture<'static>)>,
 }
@@ -52,23 +52,41 @@ impl Pipeline {
     pub(super) fn note(&mut self, response: &FetchResponse, epoch: i32, sent_at: Instant) {
         let held = response.unknown_tags.read(tags::MAY_PIPELINE).map(Duration::from_micros);
         self.offered_epoch = held.map(|_| epoch);
-        if held.is_some_and(|held| sent_at.elapsed().saturating_sub(held) < ROUND_TRIP_MIN) {
-            self.pause(NEAR_FOR);
+        let round_trip_ms =
+            held.and_then(|held| usize::try_from(sent_at.elapsed().saturating_sub(held).as_millis()).ok());
+        if let Some(seen_at) = round_trip_ms.and_then(|ms| self.round_trip_seen_at.get_mut(ms)) {
+            *seen_at = Some(Instant::now());
+        }
+    }
+
+    /// Returns how many fetches should be outstanding: about one per millisecond of distance. More would cost CPU time, and save little waiting.
+    fn depth(&self) -> usize {
+        let is_recent = |at: &Option<Instant>| at.is_some_and(|at| at.elapsed() < DISTANCE_WINDOW);
+        match self.round_trip_seen_at.iter().position(is_recent) {
+            Some(0) => 1,
+            Some(ms) => ms.max(2),
+            None => DEPTH_MAX.into(),
         }
     }
 
     /// Starts or continues the pipeline if the leader allows it, and `fits` holds for the next fetch. Returns whether it did.
     pub(super) fn try_run(&mut self, fits: impl FnOnce() -> bool) -> bool {
-        let is_paused = self.paused_until.is_some_and(|until| Instant::now() < until);
-        let runs = self.offered_epoch.is_some() && !is_paused && fits();
+        let depth = self.depth();
+        // A pipeline cannot shrink, so one that is too deep ends.
+        let runs = depth > 1
+            && self.in_flight.len() <= depth
+            && self.offered_epoch.is_some()
+            && self.ended_at.is_none_or(|at| at.elapsed() >= RESTART_DELAY)
+            && fits();
         if runs {
             self.epoch = self.offered_epoch;
         }
         runs
     }
 
-    pub(super) fn has_room(&self) -> bool {
-        self.in_flight.len() < DEPTH.into()
+    /// Returns the number of fetches to send after a response. It is at least one, which carries the new positions.
+    pub(super) fn missing(&self) -> usize {
+        self.depth().saturating_sub(self.in_flight.len()).max(1)
     }
 
     pub(super) fn push(&mut self, sent_at: Instant, response: ResponseFuture<'static>) {
@@ -100,11 +118,7 @@ impl Pipeline {
     pub(super) fn clear(&mut self) {
         (self.epoch, self.offered_epoch) = (None, None);
         self.in_flight.clear();
-        self.pause(RESTART_DELAY);
-    }
-
-    fn pause(&mut self, duration: Duration) {
-        self.paused_until = self.paused_until.max(Some(Instant::now() + duration));
+        self.ended_at = Some(Instant::now());
     }
 }
 
@@ -129,6 +143,8 @@ mod tests {
 
     use super::*;
 
+    const MS: Duration = Duration::from_millis(1);
+
     /// Notes a response that the leader has held for half a second.
     async fn exchange(pipeline: &mut Pipeline, round_trip: Duration) {
         let sent_at = Instant::now();
@@ -140,15 +156,28 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn only_a_distant_leader_that_offers_it_gets_a_pipeline() {
         let mut pipeline = Pipeline::default();
-        exchange(&mut pipeline, ROUND_TRIP_MIN / 5).await;
-        exchange(&mut pipeline, ROUND_TRIP_MIN * 20).await;
+        exchange(&mut pipeline, MS / 5).await;
+        exchange(&mut pipeline, MS * 20).await;
         assert!(!pipeline.try_run(|| true), "one slow response of a near leader");
-        advance(NEAR_FOR).await;
+        advance(DISTANCE_WINDOW).await;
         assert!(!pipeline.try_run(|| false));
         assert!(pipeline.try_run(|| true));
         assert_eq!(pipeline.epoch(), Some(7));
         pipeline.note(&FetchResponse::default(), 7, Instant::now());
         assert!(!pipeline.try_run(|| true));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn the_depth_follows_the_shortest_round_trip() {
+        let mut pipeline = Pipeline::default();
+        for (round_trip_ms, depth) in [(40, 8), (5, 5), (40, 5), (2, 2), (1, 2)] {
+            exchange(&mut pipeline, MS * round_trip_ms).await;
+            assert_eq!(pipeline.missing(), depth);
+        }
+        for runs in [true, true, false] {
+            pipeline.push(Instant::now(), Box::pin(pending()));
+            assert_eq!((pipeline.try_run(|| true), pipeline.missing()), (runs, 1));
+        }
     }
 
     #[test]
