@@ -162,10 +162,11 @@ pub(crate) async fn fetch(
         high_watermark: data.high_watermark,
     };
     let Records::Bytes(bytes) = &data.records else { return Ok(fetched) };
-    assert!(
-        !bytes.is_empty() || from >= data.last_stable_offset,
-        "{topic}-{partition} on {broker}: nothing at offset {from}: {data:?}"
-    );
+    if bytes.is_empty() {
+        // After a power cut, a replica's high watermark can lie in a gap that compaction has left. Some clients skip whatever an empty
+        // response leaves out, so the ledger must find no record there that is still needed.
+        fetched.offsets.end = from.max(data.last_stable_offset);
+    }
     for (header, batch) in Batches::new(bytes).map_while(Result::ok) {
         if let Err(error) = model::batch::check_crc(batch) {
             // The final check of every replica fails unless the damage is repaired by then.
