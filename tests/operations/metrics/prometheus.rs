@@ -48,6 +48,15 @@ fn ask(address: SocketAddr, path: &str) -> Value {
     serde_json::from_str::<Value>(&answer.body).unwrap()["data"].take()
 }
 
+/// Commits an offset, and waits for the coordinator's next sample, which gives the group its partition states.
+fn consume_in_group(broker: &BrokerProcess) {
+    kcat(broker, &["-G", "g", "-q", "-c", "1", "-X", "auto.offset.reset=earliest", "t"]).succeeds();
+    until("the group has partition states", || {
+        let metrics = get_by("HTTP/1.0", broker.metrics_address().unwrap(), "/metrics").body;
+        ["ottla_group_partitions{", "ottla_group_lost_records{"].iter().all(|name| metrics.contains(name))
+    });
+}
+
 fn encoded(text: &str) -> String {
     text.bytes().map(|byte| format!("%{byte:02x}")).collect()
 }
@@ -73,7 +82,7 @@ fn promtool_accepts_what_is_generated_for_all_dashboards() {
 fn prometheus_scrapes_evaluates_every_rule_and_fills_the_panels() {
     let broker = BrokerProcess::start(&[]);
     kcat(&broker, &["-P", "-t", "t", "-p", "0"]).stdin("a\nb\n").succeeds();
-    kcat(&broker, &["-G", "g", "-q", "-c", "1", "-X", "auto.offset.reset=earliest", "t"]).succeeds();
+    consume_in_group(&broker);
     let dir = tempfile::tempdir().unwrap();
     let http = broker.metrics_address().unwrap().to_string();
     let config = generated(&["prometheus", &http, "--cluster", "test"]);
@@ -136,7 +145,7 @@ const OF_FEATURES: [&str; 7] = [
 fn with_any_dashboards_the_rules_find_their_series_and_only_a_dead_node_alerts() {
     let broker = BrokerProcess::start(&[]);
     kcat(&broker, &["-P", "-t", "t", "-p", "0"]).stdin("a\n").succeeds();
-    kcat(&broker, &["-G", "g", "-q", "-c", "1", "-X", "auto.offset.reset=earliest", "t"]).succeeds();
+    consume_in_group(&broker);
     let (alive, dead) =
         (broker.metrics_address().unwrap().to_string(), format!("127.0.0.1:{}", free_ports(1)));
     let check = |dashboards: &str| {
