@@ -83,11 +83,11 @@ step_routine() {
   needs go java kcat node python rdkafka
   OTTLA_BIN=$binary "${OTTLA_CACHE:-$HOME/.cache/ottla}/venv/bin/python" -B -m tests.routine maintenance restart
 }
-# A selection. The release check runs all.
+# Those that need no minutes of history. The release check runs all.
 step_incidents() {
   needs java python
   OTTLA_BIN=$binary "${OTTLA_CACHE:-$HOME/.cache/ottla}/venv/bin/python" -B -m tests.incidents \
-    poison_in_one_partition poison_before_any_commit dead_consumer abandoned_transaction records_too_large wrong_password missing_acl
+    records_too_large wrong_password missing_acl
 }
 step_legacy() {
   needs go java python
