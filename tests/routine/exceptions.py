@@ -24,6 +24,7 @@ COORDINATOR_MOVES = (*RESTARTS, "maintenance", "add-broker", "balance", "decommi
 KNOWN_PROBLEMS = [
     KnownProblem(r"(kafkajs|kafka-go)\..*", COORDINATOR_MOVES, "rebalanced"),
     KnownProblem(r"kafkajs\.exactly-once", COORDINATOR_MOVES, "fatal .*coordinator"),
+    KnownProblem(r"kafkajs\.exactly-once", RESTARTS, "fatal .*NumberOfRetriesExceeded: Connection error"),
     KnownProblem(r"(confluent-kafka|confluent-js|rdkafka)\.rack", RESTARTS, "rebalanced"),
     # librdkafka's loops can hang with Kafka too. They have no exception, because a stopping broker stays listed to prevent that.
     KnownProblem(r"kafka-python\.exactly-once", RESTARTS, r"stalled when node \d is down"),
