@@ -19,7 +19,7 @@ def report_record(name, error, record):
         report("progress", name, record.partition(), record.value())
 
 
-def produce(name, topic="output", settings=None):
+def produce(name, topic="output", settings=None, flush_timeout_s=-1):
     producer = Producer(LIBRDKAFKA | (settings or {"enable.idempotence": True}))
     for value in rounds():
         try:
@@ -27,13 +27,17 @@ def produce(name, topic="output", settings=None):
                 producer.produce(topic, value, key, on_delivery=partial(report_record, name))
         except KafkaException as error:
             report_error(name, error.args[0])
-        producer.flush()
+        if producer.flush(flush_timeout_s):
+            return
 
 
 def feed(name):
     """Writes the consumers' input. This producer is part of the harness, and retries quickly so that it adds little to their pauses."""
     backoffs = {f"{kind}.backoff{bound}.ms": ms for kind in ("retry", "reconnect") for bound, ms in (("", 20), (".max", 100))}
-    produce(name, "input", backoffs | {"topic.metadata.refresh.interval.ms": 1000})
+    # librdkafka can stall when its topic is recreated, which would leave every consumer without input.
+    while True:
+        produce(name, "input", backoffs | {"topic.metadata.refresh.interval.ms": 1000}, flush_timeout_s=15)
+        report("error", name, "the producer has stalled, and is replaced")
 
 
 def subscribe(name, settings):
