@@ -7,7 +7,7 @@ use super::{
 /// Topics that are listed per client. Further ones count only towards its totals.
 pub(super) const TOPICS_MAX: usize = 16;
 pub(super) const TROUBLES_MAX: usize = 6;
-/// A partition that is not fetched for this long gives way to another one as [`TopicEntry::probe`].
+/// Another partition replaces [`TopicEntry::probe`] if that one is not fetched for this long.
 const PROBE_S: u32 = 30;
 
 /// One occurrence of a trouble.

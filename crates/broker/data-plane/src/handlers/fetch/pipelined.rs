@@ -2,7 +2,7 @@
 //!
 //! Such a fetch has two effects, at different times:
 //!
-//! - **On arrival**, its positions are acknowledgements. Nothing else moves the high watermark.
+//! - **On arrival**, its positions are acknowledgements. Records that were only sent never move the high watermark.
 //! - **In its turn**, it reads each partition from where the previous response ended.
 //!
 //! For example, records 10 to 14 are on their way when a fetch with offset 10 gets its turn. It waits for record 15, and the follower
