@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use client::admin::configs::{self, Resource, ResourceKind};
 use client::{AbortedTransactions, ClientError, ClientOptions, Cluster, Target};
 use model::{BATCH_HEADER_LEN, BatchBuilder, Batches, BrokerId, ProducerEpoch, ProducerId};
 use protocol::diagnostics::DiagnosticsRequest;
@@ -162,10 +163,14 @@ pub(crate) async fn fetch(
         high_watermark: data.high_watermark,
     };
     let Records::Bytes(bytes) = &data.records else { return Ok(fetched) };
-    if bytes.is_empty() {
+    if bytes.is_empty() && from < data.last_stable_offset {
         // After a power cut, a replica's high watermark can lie in a gap that compaction has left. Some clients skip whatever an empty
         // response leaves out, so the ledger must find no record there that is still needed.
-        fetched.offsets.end = from.max(data.last_stable_offset);
+        assert!(
+            is_compacted(cluster, topic).await?,
+            "{topic}-{partition} on {broker}: nothing at offset {from}: {data:?}"
+        );
+        fetched.offsets.end = data.last_stable_offset;
     }
     for (header, batch) in Batches::new(bytes).map_while(Result::ok) {
         if let Err(error) = model::batch::check_crc(batch) {
@@ -192,6 +197,13 @@ pub(crate) async fn fetch(
         }
     }
     Ok(fetched)
+}
+
+async fn is_compacted(cluster: &Cluster, topic: &str) -> Result<bool, ClientError> {
+    let described =
+        configs::describe(cluster, &[Resource::new(ResourceKind::Topic, topic)], false).await.remove(0).1?;
+    let policy = described.iter().find(|it| &*it.name == "cleanup.policy").and_then(|it| it.value.as_deref());
+    Ok(policy.is_some_and(|it| it.contains("compact")))
 }
 
 /// Fails if the broker would make a replica truncate whose log ends at `end`, with a batch of `epoch`.
