@@ -135,7 +135,7 @@ enum Verb {
     /// Manage delegation tokens, which let others authenticate as you
     #[command(alias = "tokens", disable_help_flag = true)]
     Token(Rest),
-    /// Show who is connected, and what goes wrong for them
+    /// List recent clients, with their traffic and errors
     #[command(alias = "clients", disable_help_flag = true)]
     Client(Rest),
     /// Manage quotas for users, client ids and IP addresses

@@ -70,7 +70,7 @@ async fn list(session: &Session, order: Order) -> Result<Outcome, Failure> {
             "UNSUPPORTED_VERSION",
             format!("{lacking} of {} brokers keep no table of clients", ids.len()),
         );
-        outcome = outcome.failed(failure.with_hint("this needs a release of Ottla after 0.3"));
+        outcome = outcome.failed(failure.with_hint("this needs Ottla 0.4 or later"));
     }
     Ok(reports.errors.into_iter().map(|(_, error)| error).fold(outcome, Outcome::failed))
 }

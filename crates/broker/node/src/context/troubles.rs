@@ -1,4 +1,4 @@
-//! Records what goes wrong for a request's client in the table of clients.
+//! Records a request's errors in the table of clients.
 
 use diagnosis::clients::{Occurrence, Reason, Resource};
 use model::ErrorCode;

@@ -1,4 +1,4 @@
-// The recent clients of the cluster or of one topic, and what goes wrong for them.
+// The recent clients of the cluster or of one topic, and their errors.
 
 import { address, el, text } from '/assets/dom.js';
 import { count, duration, plural, size } from '/assets/format.js';
