@@ -47,10 +47,8 @@ class System(RoutedCluster):
     def __init__(self, name: str, generator: Path, kafka: Path | None) -> None:
         super().__init__(3, 0, TUNED if name == "kafka-tuned" else {})
         self.name, self.generator, self.kafka = name, generator, kafka
-
-    def command_prefix(self, node: int) -> list[str]:
-        other_binary = ["sh", "-c", 'shift; exec "$OTTLA_BASELINE_BIN" "$@"', "sh"] if self.name == "baseline" else []
-        return [*super().command_prefix(node), *other_binary]
+        if name == "baseline":
+            self.binaries = dict.fromkeys(self.nodes, Path(os.environ["OTTLA_BASELINE_BIN"]))
 
     def run(self, options: str) -> Report:
         self.enter_client_network()

@@ -85,6 +85,8 @@ class Cluster:
         self.kafka = kafka_home() if IS_KAFKA else None
         self.dir = Path(tempfile.mkdtemp(prefix="ottla-faults-"))
         self.keep = False
+        # For nodes that do not run OTTLA_BIN. A change applies at the node's next start.
+        self.binaries: dict[int, Path] = {}
         self.start_seconds = 180
         self.processes: dict[int, subprocess.Popen[bytes]] = {}
         self._ports = free_ports(2 * len(self.nodes))
@@ -139,7 +141,7 @@ class Cluster:
         home.mkdir(exist_ok=True)
         file = home / "server.properties"
         file.write_text("".join(f"{key}={value}\n" for key, value in self.properties(node).items()))
-        command: list[str | Path] = [OTTLA, "serve", "--config", file]
+        command: list[str | Path] = [self.binaries.get(node, OTTLA), "serve", "--config", file]
         if self.kafka:
             if not (self.log_dir(node) / "meta.properties").exists():
                 subprocess.run([self.kafka / "bin/kafka-storage.sh", "format", "-t", KAFKA_CLUSTER_ID, "-c", file], check=True, capture_output=True)

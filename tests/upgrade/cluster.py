@@ -45,7 +45,7 @@ class CommandError(Exception):
 
 
 class MixedCluster(Cluster):
-    """Three nodes with two log directories each. A change of `binaries` applies at the node's next start."""
+    """Three nodes with two log directories each."""
 
     def __init__(self, binary: Path) -> None:
         super().__init__(3, config=SECURITY | FREQUENT_MAINTENANCE | FAST_REBALANCES | LONG_SESSIONS)
@@ -85,10 +85,6 @@ class MixedCluster(Cluster):
             "ottla.registry.listener": f"127.0.0.1:{self.registry_ports[node]}",
         }
         return self.links[node].between_brokers(properties)
-
-    def command_prefix(self, node: int) -> list[str]:
-        # Replaces the first word of the command, which is the current binary.
-        return ["sh", "-c", 'shift; exec "$0" "$@"', str(self.binaries[node])]
 
     def ottla(self, *words: str, node: int = 0, client_config: Path | None = None, stdin: str = "") -> str:
         """Runs a command with a node's binary and address, and returns its output. A client configuration selects the SASL listener."""
