@@ -1,5 +1,8 @@
 //! An open log with its lock, flusher, high watermark and durability listener.
 
+mod checkpoint;
+mod flush;
+
 use std::fmt;
 use std::io;
 use std::ops::{Deref, DerefMut, Range};
@@ -13,17 +16,15 @@ use parking_lot::{MappedMutexGuard, Mutex, MutexGuard, RwLock};
 use timebase::Monotonic;
 
 use super::active_logs::ActiveLogs;
-use super::log_dir::{CheckpointedLog, LogDir, LogOffsets, Suspicion};
+use super::log_dir::{LogDir, LogOffsets, Suspicion};
 use crate::error::StorageError;
-use crate::flush_target::{FlushHandle, FlushTarget, Pending, TailId, TailOutdated, TailSize, WriteBack};
+use crate::flush_target::FlushTarget;
 use crate::fs::read_limit::ReadLimited;
 use crate::fs::{File, serving};
 use crate::location::parse_file_name;
 use crate::log::retention::SEGMENTS_PER_STEP;
 use crate::log::{Log, PendingDeletion};
 use crate::offset_ranges::OffsetRanges;
-use crate::summary::Digest;
-use crate::wakeups;
 
 /// Number of reads in a row from one old offset that make it suspect.
 const REREADS_SUSPECT: u32 = 3;
@@ -278,84 +279,6 @@ impl ManagedLog {
         self.structure.lock()
     }
 
-    /// Durably checkpoints a recovery point of at least `wanted`. Call this with `structure` held before
-    /// removing offsets below it. After a power loss, recovery cannot distinguish a gap after the recovery
-    /// point from lost records, and would truncate the log there.
-    pub(crate) fn store_recovery_point(&self, wanted: Offset) -> Result<(), StorageError> {
-        let Ok((recovery_point, summary)) = self.lock().map(|log| (log.recovery_point(), log.summary()))
-        else {
-            return Ok(());
-        };
-        let wanted = wanted.min(recovery_point);
-        Ok(self.dir.raise_recovery_point(self.dir.fs(), &self.partition, wanted, recovery_point, summary)?)
-    }
-
-    /// Durably checkpoints the log's current offsets.
-    ///
-    /// # Errors
-    /// The disk error.
-    pub fn store_offsets(&self) -> Result<(), StorageError> {
-        // Prevents a truncation before the offsets are written.
-        let _structure = self.structure();
-        let Some(offsets) = self.offsets() else { return Ok(()) };
-        self.dir.store_offsets_of(self.dir.fs(), &self.partition, &offsets)?;
-        self.set_checkpointed();
-        Ok(())
-    }
-
-    /// Records that the checkpoints have a durable entry for the log.
-    pub(super) fn set_checkpointed(&self) {
-        if let Ok(mut log) = self.lock() {
-            log.set_checkpointed(true);
-        }
-    }
-
-    /// Checkpoints a recovery point past the synced gaps, which makes the records after them durable. Returns
-    /// false on failure. Unless the directory is offline, `maintain` then requests another flush, which
-    /// retries.
-    pub(super) fn checkpoint_gaps(&self) -> bool {
-        // Otherwise the log could be truncated meanwhile and get different gaps at the same offsets.
-        let _structure = self.structure();
-        let Some(wanted) = self.lock().ok().and_then(|log| log.checkpoint_for_gaps()) else { return true };
-        if let Err(error) =
-            self.checkpoint_with_others(wanted).and_then(|()| self.store_recovery_point(wanted))
-        {
-            self.dir.failed(&error);
-            return false;
-        }
-        if let Ok(mut log) = self.lock() {
-            log.mark_gaps_checkpointed(wanted);
-        }
-        true
-    }
-
-    /// Writes the checkpoints once for all logs of the directory whose gaps are synced, unless this log's has reached `wanted` already.
-    /// A broker that copies thousands of compacted logs would otherwise rewrite the files for each.
-    fn checkpoint_with_others(&self, wanted: Offset) -> Result<(), StorageError> {
-        if self.dir.flushed_offset(&self.partition) >= Some(wanted) {
-            return Ok(());
-        }
-        let has_due_gap = |log: &Self| {
-            log.log.try_lock().is_some_and(|log| log.as_ref().and_then(Log::checkpoint_for_gaps).is_some())
-        };
-        let mut logs = self.active_logs.0.all();
-        logs.retain(|log| Arc::ptr_eq(&log.dir, &self.dir) && has_due_gap(log));
-        if logs.len() > 1 {
-            self.dir.write_checkpoints(self.dir.fs(), &logs)?;
-        }
-        Ok(())
-    }
-
-    /// Checkpoints that all records below `offset` are compacted.
-    pub(crate) fn note_cleaned(&self, offset: Offset) -> Result<(), StorageError> {
-        let _structure = self.structure();
-        // The log may have been truncated since it was compacted.
-        let Ok((end, digest)) = self.lock().map(|log| (log.log_end_offset(), log.summary().digest)) else {
-            return Ok(());
-        };
-        Ok(self.dir.store_cleaned_up_to(self.dir.fs(), &self.partition, offset.min(end), digest)?)
-    }
-
     /// Returns the high watermark. After startup it is the checkpointed one, clamped to the log's range.
     #[must_use]
     pub fn high_watermark(&self) -> Offset {
@@ -368,12 +291,6 @@ impl ManagedLog {
         if has_changed && !self.is_active.load(Ordering::SeqCst) {
             self.activate();
         }
-    }
-
-    /// Returns the log start offset that would survive a power loss, given the log's current `earliest_offset`.
-    #[must_use]
-    pub fn durable_start(&self, earliest_offset: Offset) -> Offset {
-        earliest_offset.min(Offset(self.checkpointed_start.load(Ordering::Acquire)))
     }
 
     /// Caps the high watermark after a truncation, so that no checkpoint counts the removed records as committed.
@@ -471,62 +388,13 @@ impl ManagedLog {
         gone
     }
 
-    /// Returns whether `flush.ms` is set.
-    pub(super) fn has_flush_time(&self) -> bool {
-        self.lock().is_ok_and(|log| log.config().flush_ms != i64::MAX)
-    }
-
-    /// Requests a flush if records have been unflushed for `flush.ms`.
-    pub(super) fn flush_if_overdue(self: &Arc<Self>, now: Monotonic) {
-        let Ok(log) = self.lock() else { return };
-        let flush_ms = log.config().flush_ms;
-        let (recovery_point, end) = (log.durable_end(), log.log_end_offset());
-        drop(log);
-        let mut unflushed = self.unflushed.lock();
-        match *unflushed {
-            _ if recovery_point == end => *unflushed = None,
-            Some((from, since)) if from == recovery_point => {
-                if now.ms_since(since) >= flush_ms {
-                    self.request_flush();
-                }
-            }
-            _ => *unflushed = Some((recovery_point, now)),
-        }
-    }
-
     /// Sets the listener that is notified of flushes.
     pub fn set_listener(&self, listener: Weak<dyn LogListener>) {
         *self.listener.write() = Some(listener);
     }
 
-    /// Requests a flush of everything appended so far, without waiting. The listener is notified when it
-    /// completes.
-    pub fn request_flush(self: &Arc<Self>) {
-        self.dir.flusher().request(Arc::clone(self) as Arc<dyn FlushTarget>);
-    }
-
-    fn notify_flushed(&self, up_to: Offset) {
-        if let Some(listener) = self.listener() {
-            wakeups::together(|| listener.flushed(up_to));
-        }
-    }
-
     pub(super) fn listener(&self) -> Option<Arc<dyn LogListener>> {
         self.listener.read().as_ref()?.upgrade()
-    }
-
-    pub(super) fn offsets(&self) -> Option<LogOffsets> {
-        Some(self.offsets_of(&*self.lock().ok()?))
-    }
-
-    pub(super) fn offsets_of(&self, log: &Log) -> LogOffsets {
-        let (recovery_point, log_start_offset) = (log.recovery_point(), log.earliest_offset());
-        LogOffsets {
-            recovery_point,
-            log_start_offset,
-            high_watermark: self.high_watermark(),
-            summary: Some(log.summary()),
-        }
     }
 
     /// Closes the log, after which `lock` fails. Returns it, so that the caller can reuse its state.
@@ -548,101 +416,6 @@ impl ManagedLog {
 impl Drop for ManagedLog {
     fn drop(&mut self) {
         self.active_logs.0.remove(self.active_logs.1);
-    }
-}
-
-impl CheckpointedLog for ManagedLog {
-    fn partition(&self) -> &TopicPartition {
-        &self.partition
-    }
-
-    fn changed_offsets(&self, version: u64) -> Option<LogOffsets> {
-        let offsets = self.offsets()?;
-        (*self.checkpointed.lock() != Some((version, offsets))).then_some(offsets)
-    }
-
-    fn offsets_written(&self, version: u64, offsets: LogOffsets) {
-        *self.checkpointed.lock() = Some((version, offsets));
-        self.log_start_written(offsets.log_start_offset);
-    }
-
-    fn log_start(&self) -> Option<(Offset, Option<Digest>)> {
-        self.lock().ok().map(|log| (log.earliest_offset(), log.summary().digest))
-    }
-
-    fn log_start_written(&self, offset: Offset) {
-        self.checkpointed_start.store(offset.0, Ordering::Release);
-    }
-}
-
-impl FlushTarget for ManagedLog {
-    fn flush_handle(&self) -> FlushHandle {
-        self.lock().map_or_else(|LogGone| FlushHandle::nothing(Offset(0)), |log| log.flush_handle())
-    }
-
-    fn settling_handle(&self) -> FlushHandle {
-        self.lock().map_or_else(|LogGone| FlushHandle::nothing(Offset(0)), |log| log.settling_handle())
-    }
-
-    fn settled(&self, up_to: Offset) {
-        let Ok(mut log) = self.lock() else { return };
-        log.mark_settled(up_to);
-        let has_due_gap = log.checkpoint_for_gaps().is_some();
-        drop(log);
-        // Requests may still be waiting from a flush that failed to write the checkpoint.
-        if has_due_gap && self.checkpoint_gaps() {
-            self.notify_flushed(up_to);
-        }
-    }
-
-    fn synced(&self, up_to: Offset) {
-        if let Some(mut log) = self.lock().ok().filter(|log| log.has_pending_gaps()) {
-            log.mark_flushed(up_to);
-        }
-    }
-
-    fn flushed(&self, up_to: Offset) {
-        let Ok(mut log) = self.lock() else { return };
-        log.mark_flushed(up_to);
-        let has_due_gap = log.checkpoint_for_gaps().is_some();
-        drop(log);
-        if !has_due_gap || self.checkpoint_gaps() {
-            self.notify_flushed(up_to);
-        }
-    }
-
-    fn take_tail(&self, may_block: bool, admits: &mut dyn FnMut(&str, TailSize) -> bool) -> Pending {
-        // Taking a tail needs no maintenance, so a plain guard will do.
-        let log = if may_block { Some(self.log.lock()) } else { self.log.try_lock() };
-        log.map_or(Pending::WouldBlock, |mut log| {
-            log.as_mut().map_or(Pending::Files { new_bytes: 0 }, |log| log.take_tail(may_block, admits))
-        })
-    }
-
-    fn tail_size(&self) -> Option<TailSize> {
-        self.log.lock().as_ref()?.tail_size()
-    }
-
-    fn journaled(&self, tail: TailId, step_max: u64) -> Result<Option<WriteBack>, TailOutdated> {
-        let Ok(mut log) = self.lock() else { return Ok(None) };
-        if !log.mark_journaled(tail) {
-            return Err(TailOutdated);
-        }
-        let write_back = log.take_write_back(tail.len, step_max);
-        drop(log);
-        self.notify_flushed(tail.up_to);
-        Ok(write_back)
-    }
-
-    fn confirm_flushed(&self) -> bool {
-        let end = self.lock().ok().filter(|log| log.is_flushed()).map(|log| log.log_end_offset());
-        end.inspect(|end| self.notify_flushed(*end)).is_some()
-    }
-
-    fn failed(&self, error: &io::Error) {
-        if let Some(listener) = self.listener() {
-            listener.failed(error);
-        }
     }
 }
 
