@@ -40,7 +40,7 @@ struct Waiting {
 enum Garbage {
     Segments(PendingDeletion),
     Log(PathBuf),
-    /// The logs that were kept for an undelete which has become impossible. They have had their delay.
+    /// An undelete has become impossible. Stands for all deleted logs that are not kept, even those whose delay has not expired.
     ReleasedLogs,
 }
 
