@@ -98,6 +98,8 @@ pub struct Fetcher<E> {
     delayed: Vec<PartitionKey>,
     /// Partitions to remove from the session, with their topic names.
     forgotten: HashMap<PartitionKey, Arc<str>>,
+    /// Whether a partition has left and rejoined since the last fetch. It may have dropped records that the leader counts as sent.
+    has_rejoined: bool,
     unflushed: Unflushed,
     log_starts: LogStarts,
     condemned_checked_at: Instant,
@@ -115,6 +117,7 @@ impl<E: LeaderEndpoint> Fetcher<E> {
             dirty: Vec::new(),
             delayed: Vec::new(),
             forgotten: HashMap::new(),
+            has_rejoined: false,
             unflushed: Unflushed::default(),
             log_starts: LogStarts::default(),
             condemned_checked_at: Instant::now(),
@@ -246,7 +249,7 @@ impl<E: LeaderEndpoint> Fetcher<E> {
             }
             self.unflushed.note_sent(key, position.durable_end);
             if followed.requested.replace(position) != Some(position) {
-                self.forgotten.remove(&key);
+                self.has_rejoined |= self.forgotten.remove(&key).is_some();
                 changed.push(PartitionFetch {
                     key,
                     topic: Arc::clone(&followed.partition.id().topic),
@@ -311,7 +314,8 @@ impl<E: LeaderEndpoint> Fetcher<E> {
         let until_due = self.next_delayed().map(|due| due.saturating_duration_since(Instant::now()));
         let may_wait = self.unflushed.is_empty() || self.endpoint.reporter().is_some();
         self.endpoint.limit_wait(if may_wait { until_due } else { Some(Duration::ZERO) });
-        if !self.endpoint.prepare(&changed, !self.forgotten.is_empty()).await {
+        let forgets_any = std::mem::take(&mut self.has_rejoined) || !self.forgotten.is_empty();
+        if !self.endpoint.prepare(&changed, forgets_any).await {
             return self.reset_session();
         }
         let reporter = self.endpoint.reporter();

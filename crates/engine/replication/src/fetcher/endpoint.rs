@@ -62,7 +62,7 @@ pub trait LeaderEndpoint: Send {
     /// Limits how long the next fetch waits for records. `None` leaves it at the configured time.
     fn limit_wait(&mut self, _limit: Option<Duration>) {}
     /// Announces the next fetch, so that responses in flight are discarded if they do not fit it. Returns `false` if that has cost
-    /// the session.
+    /// the session. `forgets_any` is set if a partition has left since the last fetch, even if it is back in `changed`.
     fn prepare(
         &mut self,
         _changed: &[PartitionFetch],

@@ -58,6 +58,41 @@ async fn replication_resumes_after_a_full_disk_prevented_opening_the_log() {
     assert_eq!(requested, [Offset(1)]);
 }
 
+/// A leader without records that notes, for each fetch, whether the responses in flight had to be discarded.
+struct Pipelining(Vec<bool>);
+
+impl LeaderEndpoint for Pipelining {
+    async fn prepare(&mut self, _: &[PartitionFetch], forgets_any: bool) -> bool {
+        self.0.push(forgets_any);
+        true
+    }
+
+    async fn fetch(
+        &mut self,
+        _: Vec<PartitionFetch>,
+        _: Vec<(PartitionKey, Arc<str>)>,
+        _: impl Future<Output = ()> + Send,
+    ) -> Result<Option<Vec<Fetched>>, EndpointError> {
+        Ok(Some(Vec::new()))
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_failed_append_ends_the_pipeline_even_if_no_fetch_is_sent_during_the_backoff() {
+    let (fs, config) = (SimFs::new(), LogConfig { flush_messages: i64::MAX, ..LogConfig::default() });
+    let partition = follower(&fs, &TopicPartition::new("orders", 0), config);
+    fs.set_flushes_manually(false);
+    let mailbox = Arc::new(Mailbox::default());
+    mailbox.follow(&partition, LeaderEpoch(0));
+    let mut fetcher = Fetcher::new(Pipelining(Vec::new()), mailbox, || NOW, Duration::from_secs(1));
+    assert!(!fetcher.step().await);
+    fetcher.note((TOPIC_ID, 0), Err(PartitionError::Hung));
+    while fetcher.endpoint.0.len() < 3 {
+        assert!(!fetcher.step().await);
+    }
+    assert_eq!(fetcher.endpoint.0, [false, true, false]);
+}
+
 /// A leader that serves batches of these sizes and records whether each fetch was allowed to wait.
 struct Prepared {
     batches: std::collections::VecDeque<usize>,
