@@ -75,6 +75,14 @@ impl PostponedBatches {
         }
     }
 
+    /// Records that a batch is on its way to a mirror's source. An earlier batch that has failed meanwhile stays postponed.
+    pub(crate) fn record_sent(&self, partition: PartitionKey, batch: &BatchHeader) {
+        let (mut batches, key) = (self.batches.lock(), key(partition, batch));
+        if batches.get(&key).is_some_and(|first| first.base_sequence >= batch.base_sequence) {
+            batches.remove(&key);
+        }
+    }
+
     /// Forgets abandoned batches. Call this periodically.
     pub(crate) fn expire(&self, now: Monotonic) {
         let mut batches = self.batches.lock();
@@ -98,4 +106,25 @@ fn is_retried(error: ErrorCode) -> bool {
 
 fn key(partition: PartitionKey, batch: &BatchHeader) -> Key {
     (partition, batch.producer_id, batch.producer_epoch)
+}
+
+#[cfg(test)]
+mod tests {
+    use model::BatchBuilder;
+
+    use super::*;
+
+    #[test]
+    fn sending_a_later_batch_keeps_an_earlier_one_postponed() {
+        let mut builder = BatchBuilder::new();
+        builder.push(0, None, Some(b"x"), &[]);
+        let header = BatchHeader::parse(&builder.build()).unwrap();
+        let [first, second] = [6, 7].map(|base_sequence| BatchHeader { base_sequence, ..header });
+        let (postponed, partition) = (PostponedBatches::default(), (1, 0));
+        postponed.record(partition, &first, ErrorCode::NotEnoughReplicas, Monotonic(0));
+        postponed.record_sent(partition, &second);
+        assert!(postponed.has_earlier(partition, &second));
+        postponed.record_sent(partition, &first);
+        assert!(!postponed.has_earlier(partition, &second));
+    }
 }

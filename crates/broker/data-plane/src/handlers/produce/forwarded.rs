@@ -61,7 +61,7 @@ impl Entry<'_> {
         }
     }
 
-    fn key(&self) -> PartitionKey {
+    pub(super) fn key(&self) -> PartitionKey {
         (topic_key(&self.topic.name, self.topic.topic_id), self.partition.id().partition)
     }
 }

@@ -100,7 +100,7 @@ pub(super) async fn forward_all(
         let mut entry = Entry { context, partition: &partition, header, topic, position: partition_position };
         let (end, unanswered) = match result {
             Ok(response) if !is_of_new_producer => {
-                entry.record(ErrorCode::None);
+                context.service.postponed.record_sent(entry.key(), &header);
                 (Offset::NONE, Some(Box::new(Unanswered { header, response, awaits_copy: is_awaited })))
             }
             Ok(response) => match entry.receive(response).await.inspect(|_| entry.record(ErrorCode::None)) {
