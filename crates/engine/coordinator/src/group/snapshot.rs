@@ -1,6 +1,7 @@
 //! Copies group data out of a shard. Metrics are copied in chunks, because members wait while the shard is locked.
 
-use std::collections::BTreeSet;
+use std::cmp::Reverse;
+use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -93,11 +94,17 @@ impl GroupShard {
                 members.collect()
             }
             Group::Streams(group) => {
-                let sources = group.hard.sources();
+                let count = |name: &str| image.topic(name).map_or(0, |topic| topic.partition_count());
+                let sources: HashMap<_, _> = group
+                    .hard
+                    .sources()
+                    .into_iter()
+                    .map(|(id, topics)| (id, SourceTopics::new(topics, count)))
+                    .collect();
                 let members = group.hard.members().map(|(_, member)| {
                     let partitions = member.current.assigned.active.keys().flat_map(|task| {
-                        let topics = sources.get(&*task.subtopology).into_iter().flatten();
-                        topics.map(|topic| (Arc::clone(topic), task.partition))
+                        let (topics, index) = (sources.get(&*task.subtopology), task.partition);
+                        topics.into_iter().flat_map(move |topics| topics.partitions(index))
                     });
                     owner(&member.info.client_id, &member.info.client_host, partitions.collect())
                 });
@@ -110,6 +117,23 @@ impl GroupShard {
     fn offsets_of(&self, group_id: &str) -> Vec<(Arc<str>, i32, Offset)> {
         let offsets = self.offsets.of_group(group_id).into_iter().flat_map(|offsets| offsets.sorted());
         offsets.map(|(topic, partition, offset)| (Arc::clone(topic), partition, offset.offset)).collect()
+    }
+}
+
+/// The source topics of a subtopology with their partition counts, largest first.
+struct SourceTopics(Vec<(i32, Arc<str>)>);
+
+impl SourceTopics {
+    fn new(topics: Vec<Arc<str>>, partition_count: impl Fn(&str) -> i32) -> Self {
+        let mut counted: Vec<_> = topics.into_iter().map(|topic| (partition_count(&topic), topic)).collect();
+        counted.sort_by_key(|(count, _)| Reverse(*count));
+        Self(counted)
+    }
+
+    /// Returns the existing partitions with this index. The largest topic decides the number of tasks, so many topics may have none.
+    fn partitions(&self, index: i32) -> Vec<(Arc<str>, i32)> {
+        let topics = self.0.iter().take_while(|(count, _)| index < *count);
+        topics.map(|(_, topic)| (Arc::clone(topic), index)).collect()
     }
 }
 
@@ -154,6 +178,13 @@ mod tests {
         let second = shard.snapshot(&group_ids[first.answered..]);
         assert_eq!((second.answered, second.groups.len()), (1, 1));
         assert_eq!(second.groups[0].offsets.len(), OFFSETS_MAX / 2);
+    }
+
+    #[test]
+    fn a_task_owns_only_partitions_that_exist() {
+        let topics = vec!["small".into(), "large".into()];
+        let sources = SourceTopics::new(topics, |name| if name == "large" { 3 } else { 1 });
+        assert_eq!([0, 1, 2, 3].map(|index| sources.partitions(index).len()), [2, 1, 1, 0]);
     }
 
     fn offset() -> CommittedOffset {
