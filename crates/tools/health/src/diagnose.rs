@@ -65,6 +65,7 @@ pub async fn diagnose(cluster: &Cluster, snapshot: &Snapshot, timeout: Duration)
         groups,
         resources: resources.of_brokers,
         topics: snapshot.metadata.topics.iter().map(|topic| topic.name.to_string()).collect(),
+        brokers_of_topics: brokers_of_topics(snapshot),
         time_s: snapshot.time_ms / 1_000,
     };
     Diagnosis {
@@ -77,6 +78,15 @@ pub async fn diagnose(cluster: &Cluster, snapshot: &Snapshot, timeout: Duration)
             .collect(),
         groups: facts.groups.into_iter().map(|group| group.id).collect(),
     }
+}
+
+fn brokers_of_topics(snapshot: &Snapshot) -> HashMap<String, HashSet<BrokerId>> {
+    let mut brokers = HashMap::new();
+    for topic in &snapshot.metadata.topics {
+        let replicas = topic.partitions.iter().flat_map(|it| &it.replicas);
+        brokers.insert(topic.name.to_string(), replicas.copied().collect());
+    }
+    brokers
 }
 
 fn evaluate(facts: &Facts) -> Vec<Finding> {

@@ -1,6 +1,6 @@
 //! The input of the rules, and the wording that they share.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeSet, HashMap, HashSet};
 use std::fmt::Display;
 
 use client::text::{count, span};
@@ -22,6 +22,8 @@ pub(super) struct Facts {
     pub(super) transactions: Transactions,
     pub(super) resources: Vec<(BrokerId, Resources)>,
     pub(super) topics: BTreeSet<String>,
+    /// The brokers that have a replica of each topic.
+    pub(super) brokers_of_topics: HashMap<String, HashSet<BrokerId>>,
     /// In Unix seconds.
     pub(super) time_s: i64,
 }

@@ -110,6 +110,9 @@ fn filling_disk(facts: &Facts, id: BrokerId, dir: &str, seconds: u64) -> Finding
     let message = format!("Log directory {dir} of broker {id} will be full in {}", span(seconds));
     let mut finding = checks::DISK_SPACE_LOW.finding(format!("broker {id}"), message);
     let uses = facts.clients.iter().flat_map(|client| client.topics.iter().map(move |topic| (client, topic)));
+    // The remedy deletes records, so it must name a topic that takes space on this broker.
+    let uses =
+        uses.filter(|(_, it)| facts.brokers_of_topics.get(&it.topic).is_some_and(|ids| ids.contains(&id)));
     let Some((client, topic)) =
         uses.filter(|(_, it)| it.traffic.written > 0).max_by_key(|(_, it)| it.traffic.written)
     else {

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use diagnosis::clients::{ClientTable, Identity, Occurrence, Reason, Resource};
 use diagnosis::progress::{ABANDONED_MS, Member, Partition};
+use diagnosis::resources::Resources;
 
 use super::*;
 
@@ -81,4 +82,18 @@ fn many_findings_are_counted_and_the_loudest_is_kept() {
     let findings = evaluate(&Facts { clients: table.report(), ..Facts::default() });
     assert_eq!((findings.len(), &*findings[0].subject), (FINDINGS_MAX, "77"));
     assert!(findings[FINDINGS_MAX - 1].message.contains("80 more"));
+}
+
+#[test]
+fn a_filling_disk_is_blamed_on_a_topic_of_its_broker() {
+    let (table, mut facts) = (Arc::new(ClientTable::default()), Facts::default());
+    for (topic, broker, bytes) in [("local", 1, 1_000), ("remote", 2, 9_000)] {
+        table.connect(identity(topic)).wrote(&Arc::from(topic), bytes);
+        facts.brokers_of_topics.insert(topic.to_owned(), HashSet::from([BrokerId(broker)]));
+    }
+    facts.clients = table.report();
+    let filling_dirs = vec![("/data".to_owned(), 60)];
+    facts.resources.push((BrokerId(1), Resources { filling_dirs, ..Resources::default() }));
+    let remedy = evaluate(&facts).remove(0).remedy;
+    assert!(remedy.contains("topic:local retention.bytes"), "{remedy}");
 }
