@@ -189,20 +189,22 @@ impl<'a> Rules<'a> {
     }
 
     fn blocked(&self, partition: &Partition, place: &str) -> Finding {
-        let (transaction, command) = match self
-            .facts
-            .transactions
-            .get(&(partition.topic.clone(), partition.partition))
-        {
-            Some((_, Some(id))) => {
-                (format!("transaction {id}"), shell::with_operand("ottla txn terminate", id, ""))
-            }
-            Some((producer, None)) => (
-                format!("a transaction of producer {producer}"),
-                shell::with_operand("ottla txn abort", &partition.topic, &format!(" --producer {producer}")),
-            ),
-            None => ("an open transaction".to_owned(), "ottla txn terminate TRANSACTIONAL-ID".to_owned()),
-        };
+        let (transaction, command) =
+            match self.facts.transactions.get(&(partition.topic.clone(), partition.partition)) {
+                Some((_, Some(id))) => {
+                    (format!("transaction {id}"), shell::with_operand("ottla txn terminate", id, ""))
+                }
+                Some((producer, None)) => (
+                    format!("a transaction of producer {producer}"),
+                    // The producer may have a healthy transaction in the topic's other partitions.
+                    shell::with_operand(
+                        "ottla txn abort",
+                        &format!("{}:{}", partition.topic, partition.partition),
+                        &format!(" --producer {producer}"),
+                    ),
+                ),
+                None => ("an open transaction".to_owned(), "ottla txn terminate TRANSACTIONAL-ID".to_owned()),
+            };
         let predicate = format!(
             "has waited {} at {place} for {transaction}{}",
             span_ms(partition.waited_ms),

@@ -97,3 +97,16 @@ fn a_filling_disk_is_blamed_on_a_topic_of_its_broker() {
     let remedy = evaluate(&facts).remove(0).remedy;
     assert!(remedy.contains("topic:local retention.bytes"), "{remedy}");
 }
+
+#[test]
+fn a_hanging_transaction_is_aborted_only_in_the_blocked_partition() {
+    let blocked =
+        Partition { topic: "t".to_owned(), partition: 3, state: State::Blocked, ..Partition::default() };
+    let facts = Facts {
+        groups: vec![Group { partitions: vec![blocked], ..group("g", &[]) }],
+        transactions: HashMap::from([(("t".to_owned(), 3), (7, None))]),
+        ..Facts::default()
+    };
+    let remedy = evaluate(&facts).remove(0).remedy;
+    assert!(remedy.contains("`ottla txn abort t:3 --producer 7`"), "{remedy}");
+}
