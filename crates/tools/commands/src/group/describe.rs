@@ -22,7 +22,7 @@ const GROUPS: &[Column] = &[col("GROUP", "group"), col("LAG", "lag")];
 const MEMBERS: &[Column] = &[
     col("CLIENT", "client"),
     col("HOST", "host"),
-    col("PARTITIONS", "assignment"),
+    col("PARTITIONS", "partitions"),
     col("MEMBER", "member"),
     wide("INSTANCE", "instance"),
     wide("TOPICS", "topics"),
@@ -56,8 +56,9 @@ pub(super) async fn run(session: &Session, args: &DescribeArgs) -> Result<Outcom
     let (mut items, mut texts) = (Vec::new(), Vec::new());
     for (group, offsets) in found.iter().zip(all_offsets) {
         let members: Vec<Value> = group.members.iter().map(member).collect();
+        let shown: Vec<Value> = members.iter().cloned().map(member_row).collect();
         let tables =
-            [(MEMBERS, &members), (OFFSETS, &offsets.rows)].into_iter().filter(|(_, rows)| !rows.is_empty());
+            [(MEMBERS, &shown), (OFFSETS, &offsets.rows)].into_iter().filter(|(_, rows)| !rows.is_empty());
         let is_wide = session.common.output == Output::Wide;
         let tables: Vec<String> = tables.map(|(columns, rows)| table(columns, rows, is_wide)).collect();
         texts.push(format!("{}\n{}", heading(group, &offsets), tables.join("\n")));
@@ -97,20 +98,38 @@ fn item(group: &GroupDescription, members: &[Value], offsets: &Offsets) -> Value
 }
 
 fn member(member: &GroupMember) -> Value {
-    let assigned: Vec<_> =
-        member.assigned.iter().map(|(topic, partition)| format!("{topic}-{partition}")).collect();
-    // The table of offsets has the rest.
-    let assignment = match assigned.split_at_checked(PARTITIONS_SHOWN) {
-        Some((first, rest @ [_, ..])) => json!(format!("{} and {} more", first.join(","), rest.len())),
-        _ => json!(assigned),
-    };
+    let assigned = member.assigned.iter().map(|(topic, partition)| format!("{topic}-{partition}"));
     json!({
         "member": member.member_id,
         "instance": member.instance_id,
         "client": member.client_id,
         "host": member.host.trim_start_matches('/'),
         "topics": member.topics,
-        "partitions": assigned,
-        "assignment": assignment,
+        "partitions": assigned.collect::<Vec<_>>(),
     })
+}
+
+/// Shortens a member's list of partitions for the table of members. The table of offsets has the rest.
+fn member_row(mut row: Value) -> Value {
+    let assigned: Vec<&str> =
+        row["partitions"].as_array().into_iter().flatten().filter_map(Value::as_str).collect();
+    if let Some((first, rest @ [_, ..])) = assigned.split_at_checked(PARTITIONS_SHOWN) {
+        let text = format!("{} and {} more", first.join(","), rest.len());
+        row["partitions"] = text.into();
+    }
+    row
+}
+
+#[test]
+fn only_the_table_shortens_an_assignment() {
+    let item = member(&GroupMember {
+        member_id: String::new(),
+        instance_id: None,
+        client_id: String::new(),
+        host: String::new(),
+        topics: Vec::new(),
+        assigned: (0..6).map(|partition| ("t".to_owned(), partition)).collect(),
+    });
+    assert!(!item.to_string().contains("more"), "{item}");
+    assert_eq!(member_row(item)["partitions"], "t-0,t-1,t-2,t-3 and 2 more");
 }
