@@ -184,7 +184,16 @@ fn partition_items(
         rows.push((states.get(group, &now.topic, now.partition), item));
     }
     for it in uncommitted.into_values() {
-        let item = json!({ "group": group, "topic": it.topic, "partition": it.partition, "committed": null, "end": it.next + it.records, "lag": null });
+        let item = json!({
+            "group": group,
+            "topic": it.topic,
+            "partition": it.partition,
+            "committed": null,
+            "end": it.next + it.records,
+            "lag": null,
+            "behind_seconds": null,
+            "behind": null,
+        });
         rows.push((Some(it), item));
     }
     rows.sort_by_key(|(state, _)| urgency(*state));
@@ -255,4 +264,13 @@ fn group_no_faster_than_producers_never_catches_up() {
     assert_eq!(catch_up(0, 0.0, 5.0), Some(0));
     assert_eq!(catch_up(100, 15.0, 5.0), Some(10));
     assert_eq!(catch_up(100, 5.0, 5.0), None);
+}
+
+#[test]
+fn an_uncommitted_partition_has_null_for_every_measure_of_lag() {
+    let partition = Partition { state: State::Uncommitted, ..Partition::default() };
+    let items = partition_items("g", &Backlog::default(), None, &States::default(), &[&partition]);
+    for key in ["lag", "behind_seconds", "behind"] {
+        assert_eq!(items[0].get(key), Some(&Value::Null), "{key}");
+    }
 }
