@@ -109,7 +109,7 @@ fn evaluate(facts: &Facts) -> Vec<Finding> {
 }
 
 /// Finds the oldest open transaction of each partition in which a group is blocked: its producer id, and its transactional id if a
-/// coordinator knows it.
+/// coordinator lists it as ongoing.
 async fn blocking_transactions(
     cluster: &Cluster,
     groups: &[Group],
