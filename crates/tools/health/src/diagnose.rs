@@ -16,6 +16,7 @@ use client::admin::transactions;
 use client::{ClientError, Cluster};
 use diagnosis::progress::{self, Group, State};
 use model::BrokerId;
+use protocol::messages::list_transactions::TransactionState;
 
 use crate::evidence::Brokers;
 use crate::snapshot::{Snapshot, within};
@@ -109,7 +110,7 @@ fn evaluate(facts: &Facts) -> Vec<Finding> {
 }
 
 /// Finds the oldest open transaction of each partition in which a group is blocked: its producer id, and its transactional id if a
-/// coordinator lists it as ongoing.
+/// coordinator has yet to finish it.
 async fn blocking_transactions(
     cluster: &Cluster,
     groups: &[Group],
@@ -130,13 +131,20 @@ async fn blocking_transactions(
     let blocked = Vec::from_iter(blocked);
     let (producers, listed) =
         tokio::join!(transactions::producers(cluster, &blocked), transactions::list(cluster));
-    let ongoing = listed?.into_iter().filter(|(_, it)| it.transaction_state == *"Ongoing");
-    let ids: HashMap<i64, String> =
-        ongoing.map(|(_, it)| (it.producer_id, it.transactional_id.to_string())).collect();
+    let ids = unfinished_ids(listed?.into_iter().map(|(_, it)| it));
     let found = blocked.into_iter().zip(producers).filter_map(|(partition, producers)| {
         let open = producers.ok()?.into_iter().filter(|it| it.current_txn_start_offset >= 0);
         let oldest = open.min_by_key(|it| it.current_txn_start_offset)?.producer_id;
         Some((partition, (oldest, ids.get(&oldest).cloned())))
     });
     Ok(found.collect())
+}
+
+/// Returns the transactional ids of the unfinished transactions, by producer id. The remedy for any other is an abort in its partition,
+/// which would discard committed records of one in `PrepareCommit`.
+fn unfinished_ids(listed: impl IntoIterator<Item = TransactionState>) -> HashMap<i64, String> {
+    let unfinished = listed
+        .into_iter()
+        .filter(|it| it.transaction_state == *"Ongoing" || it.transaction_state.starts_with("Prepare"));
+    unfinished.map(|it| (it.producer_id, it.transactional_id.to_string())).collect()
 }

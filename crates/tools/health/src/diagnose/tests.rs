@@ -110,3 +110,12 @@ fn a_hanging_transaction_is_aborted_only_in_the_blocked_partition() {
     let remedy = evaluate(&facts).remove(0).remedy;
     assert!(remedy.contains("`ottla txn abort t:3 --producer 7`"), "{remedy}");
 }
+
+#[test]
+fn a_transaction_that_is_being_committed_is_left_to_its_coordinator() {
+    for (state, is_unfinished) in [("Ongoing", true), ("PrepareCommit", true), ("CompleteAbort", false)] {
+        let listed =
+            TransactionState { producer_id: 7, transaction_state: state.into(), ..Default::default() };
+        assert_eq!(unfinished_ids([listed]).contains_key(&7), is_unfinished, "{state}");
+    }
+}
