@@ -49,7 +49,7 @@ impl Cluster {
         }
     }
 
-    /// Sends a request to a broker. A read is abandoned once the cluster has fenced that broker.
+    /// Sends a request to a broker. A read is abandoned once another node reports that broker as fenced.
     pub(super) async fn send_while_listed(
         &self,
         (id, node): (BrokerId, &Node),
