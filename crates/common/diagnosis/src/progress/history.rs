@@ -127,7 +127,11 @@ impl History {
         let (last, now) = (self.last, sample.time_ms);
         let has_moved = sample.committed != last.committed;
         let is_active = has_moved || (sample.has_members && sample.is_subscribed);
-        let resumes = is_active && !self.is_active();
+        // The consumer needs time to read and commit what a long transaction has held back.
+        let is_unblocked = self.is_at_stable_end()
+            && self.waited_ms() > self.patience_ms()
+            && sample.stable_end > last.stable_end;
+        let resumes = is_active && (!self.is_active() || is_unblocked);
         if has_moved {
             self.commit_wait_ms = self.waited_ms().max(self.commit_wait_ms / 2);
             self.count_skipped(&sample);
@@ -135,7 +139,7 @@ impl History {
         if has_moved || resumes || sample.records == 0 {
             self.waiting_since = None;
         }
-        // Measure the delay and the rates anew when a consumer starts, commits for the first time, or rewinds.
+        // Measure the delay and the rates anew when a consumer resumes, commits for the first time, or rewinds.
         if resumes || (has_moved && (last.committed.is_none() || sample.committed < last.committed)) {
             (self.goal, self.previous_delay_ms, self.periods) = (None, 0, [sample.point(); 2]);
             (self.on_time_since, self.is_service) = (now, false);
@@ -209,11 +213,7 @@ impl History {
         } else if sample.deleted_unread() > 0 {
             State::Lost
         } else if is_far_behind && is_active && stands_still {
-            // Many clients do not commit past the previous transaction's marker.
-            let is_at_stable_end = self
-                .open_transaction()
-                .is_some_and(|first| (first - 1..=first).contains(&sample.point().position));
-            if is_at_stable_end { State::Blocked } else { State::Stuck }
+            if self.is_at_stable_end() { State::Blocked } else { State::Stuck }
         } else if self.is_overdue() && !self.is_catching_up() && self.is_near_deletion() {
             State::Expiring
         } else if !is_active {
@@ -322,6 +322,11 @@ impl History {
     /// Returns the first offset of the oldest open transaction.
     fn open_transaction(&self) -> Option<i64> {
         self.last.stable_end.filter(|stable| *stable < self.last.end)
+    }
+
+    fn is_at_stable_end(&self) -> bool {
+        // Many clients do not commit past the previous transaction's marker.
+        self.open_transaction().is_some_and(|first| (first - 1..=first).contains(&self.last.point().position))
     }
 
     fn recently_skipped(&self) -> i64 {

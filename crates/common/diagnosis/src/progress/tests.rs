@@ -87,6 +87,17 @@ fn a_service_or_a_crashed_consumer_is_missed() {
 }
 
 #[test]
+fn a_consumer_gets_time_to_commit_after_a_transaction_ends() {
+    for (commits_at, expected) in [(HOUR + 70, &[Blocked][..]), (DAY, &[Blocked, Stuck])] {
+        let found = problems(2 * HOUR, |now, it| {
+            let held_until = |time| Some(if now < time { now.min(100) } else { now });
+            (it.stable_end, it.committed) = (held_until(HOUR), held_until(commits_at));
+        });
+        assert_eq!(found, expected);
+    }
+}
+
+#[test]
 fn an_offset_that_stands_still_is_stuck_unless_a_transaction_holds_it() {
     for (stable_end, expected) in
         [(None, Stuck), (Some(100), Blocked), (Some(101), Blocked), (Some(500), Stuck), (Some(50), Stuck)]
