@@ -313,7 +313,8 @@ class Topics(Workload):
         error = self.admin.delete_topics([topic], request_timeout=20)[topic].exception()
         if error is not None and error.args[0].code() != KafkaError.UNKNOWN_TOPIC_OR_PART:
             raise error
-        if error is not None or records is None or random.random() < 0.5:
+        # A power cut can leave an undeleted partition offline if it never had a record; see docs/topics.md.
+        if error is not None or records is None or records[0] == 0 or random.random() < 0.5:
             self.absent.add(topic)
             return
         undelete = [OTTLA, "topic", "undelete", topic, "--brokers", self.cluster.bootstrap]
