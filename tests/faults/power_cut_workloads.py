@@ -288,6 +288,8 @@ class Topics(Workload):
         self.absent = set(self.names)
         # The least and the most records of each topic that is known to exist. A topic in neither has an unknown state.
         self.records: dict[str, tuple[int, int]] = {}
+        # Since the last check with all brokers.
+        self.undeleted: set[str] = set()
 
     def step(self) -> None:
         topic = random.choice(self.names)
@@ -320,14 +322,20 @@ class Topics(Workload):
         undelete = [OTTLA, "topic", "undelete", topic, "--brokers", self.cluster.bootstrap]
         if subprocess.run(undelete, stdin=subprocess.DEVNULL, capture_output=True, check=False).returncode == 0:
             self.records[topic] = records
+            self.undeleted.add(topic)
 
     def check(self) -> Iterator[str]:
+        if self.cluster.is_in_sync():
+            self.undeleted.clear()
         listed = self.admin.list_topics(timeout=20).topics
         for topic in self.absent & listed.keys():
             yield f"the deleted topic {topic} is back"
         for topic, (least, most) in self.records.items():
             if topic not in listed:
                 yield f"the topic {topic} is gone"
+            elif topic in self.undeleted and listed[topic].partitions[0].leader < 0:
+                # The first replica to find its files is the only one in the ISR, and its broker may be the absent one.
+                continue
             elif not least <= (count := len(read_all(self.cluster.bootstrap, topic, 1))) <= most:
                 yield f"the topic {topic} has {count} records instead of {least} to {most}"
 
