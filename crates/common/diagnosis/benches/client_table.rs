@@ -20,7 +20,7 @@ fn main() {
         connection.read(
             black_box(&topic),
             Read { partition: 0, offset: offset.into(), bytes: 100, has_more: false },
-        )
+        );
     });
 
     let before = peak_kib();
@@ -42,6 +42,7 @@ fn time(what: &str, step: impl FnMut(u32)) {
     println!("{what}: {:?}", started.elapsed() / ROUNDS);
 }
 
+#[expect(clippy::expect_used, reason = "a benchmark has no caller to report to")]
 fn peak_kib() -> u64 {
     let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
     let line = status.lines().find_map(|line| line.strip_prefix("VmHWM:"));
