@@ -65,9 +65,6 @@ def run(broker: Broker, name: str, count: int, expected: list[int]) -> None:
         finally:
             process.kill()
     read = [int(offset) for offset in re.findall(r"(?m)^read (\d+)$", log.read_text())]
-    if name == "faust":
-        # After recovering its table, it rewinds even if it has already passed records on.
-        read = list(dict.fromkeys(read))
     assert read == expected, f"it read the offsets {read} instead of {expected}"
 
 
@@ -82,9 +79,6 @@ def main() -> bool:
         for name in names:
             offsets = create_aged_topic(broker, name)
             end = offsets[-1] + 1
-            if name == "faust":
-                # It can drop what it has fetched while it recovers its table, and rewinds only to a committed offset.
-                broker.run_ottla("group", "seek", name, "--topic", name, "--to", str(offsets[0]), "--yes").check_returncode()
             try:
                 run(broker, name, 0, offsets)
                 run(broker, name, COUNT, list(range(end, end + COUNT)))
