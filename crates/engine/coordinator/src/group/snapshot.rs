@@ -130,7 +130,7 @@ impl SourceTopics {
         Self(counted)
     }
 
-    /// Returns the existing partitions with this index. The largest topic decides the number of tasks, so many topics may have none.
+    /// Returns partition `index` of each topic that has it.
     fn partitions(&self, index: i32) -> Vec<(Arc<str>, i32)> {
         let topics = self.0.iter().take_while(|(count, _)| index < *count);
         topics.map(|(_, topic)| (Arc::clone(topic), index)).collect()
