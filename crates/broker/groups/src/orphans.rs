@@ -26,15 +26,14 @@ pub(crate) fn remove(runtime: &Runtime<GroupShard>, partition: i32, live: &LiveC
 /// Returns whether the topic is live, or may return and has no successor. The name of a share state is empty.
 fn is_needed(image: &MetadataImage, deleted_names: &HashSet<&str>, name: &str, id: Uuid) -> bool {
     if id.is_zero() {
-        // Kafka stored this offset. If there are both, it belongs to the deleted topic.
+        // Kafka stored this offset before the migration, so no metadata is older than its topic. If the name
+        // is both live and deleted, the offset belongs to the deleted topic.
         return image.topic(name).is_some() != deleted_names.contains(name);
     }
+    let name = image.deleted_topic(id).map_or(name, |deleted| &*deleted.topic.name);
     // Absence does not prove a deletion: restored metadata may be older than the topic.
-    let may_return =
-        !name.is_empty() && image.topic(name).is_none() && !image.purged_topics().contains(name, id);
-    may_return
-        || image.topic_by_id(id).is_some()
-        || image.deleted_topic(id).is_some_and(|deleted| image.topic(&deleted.topic.name).is_none())
+    let may_return = image.deleted_topic(id).is_some() || !image.purged_topics().contains_id(id);
+    image.topic_by_id(id).is_some() || (may_return && image.topic(name).is_none())
 }
 
 #[cfg(test)]
@@ -50,6 +49,7 @@ mod tests {
         let (mut image, topic_id) = (MetadataImage::default(), Uuid::from_u128(1));
         let stays = |image: &MetadataImage, id: Uuid| is_needed(image, &HashSet::new(), "orders", id);
         assert!(stays(&image, topic_id), "newer than the metadata");
+        assert!(is_needed(&image, &HashSet::new(), "", topic_id), "share state, newer than the metadata");
         let created = TopicRecord { name: "orders".into(), topic_id, ..Default::default() };
         image.apply(&[created.into()], Offset(0)).unwrap();
         assert!(stays(&image, topic_id), "live");
@@ -57,5 +57,6 @@ mod tests {
         let removed = RemoveTopicRecord { topic_id, ..Default::default() };
         image.apply(&[removed.into()], Offset(1)).unwrap();
         assert!(!stays(&image, topic_id), "purged");
+        assert!(!is_needed(&image, &HashSet::new(), "", topic_id), "share state, purged");
     }
 }

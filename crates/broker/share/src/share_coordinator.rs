@@ -52,6 +52,10 @@ impl ShareHost for Topics {
         let deleted = || image.deleted_topic(*topic_id).map(|deleted| &deleted.topic);
         image.topic_by_id(*topic_id).or_else(deleted).map(|topic| topic.partition_count())
     }
+
+    fn is_purged(&self, topic_id: &Uuid) -> bool {
+        self.0.image().purged_topics().contains_id(*topic_id)
+    }
 }
 
 impl ShareCoordinator {

@@ -20,4 +20,7 @@ impl Default for ShareConfig {
 pub trait ShareHost: Send {
     /// Returns a topic's partition count, or `None` if the topic does not exist.
     fn partitions(&self, topic_id: &Uuid) -> Option<i32>;
+
+    /// Returns whether the metadata records the topic's deletion as final.
+    fn is_purged(&self, topic_id: &Uuid) -> bool;
 }

@@ -43,9 +43,10 @@ impl ShareShard {
     }
 
     pub(super) fn delete(&mut self, ticket: Ticket, key: &SharePartitionKey) -> ShareEffect {
-        let checked =
-            Self::check_not_negative(key.partition, "partition id").and_then(|()| self.check_exists(key));
-        if checked.is_err() || !self.partitions.contains_key(key) {
+        // A state can be deleted even if its topic is unknown. Nothing else would remove it.
+        if !self.partitions.contains_key(key) {
+            let checked =
+                Self::check_not_negative(key.partition, "partition id").and_then(|()| self.check_exists(key));
             return Effect::ReplyWhenCommitted(ticket, ShareResponse::Done(checked));
         }
         Self::write_one(records::tombstone(key), ticket, ShareResponse::Done(Ok(())))

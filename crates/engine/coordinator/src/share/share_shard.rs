@@ -161,7 +161,7 @@ impl Shard for ShareShard {
 
     fn loaded(&mut self, now: Now) -> Vec<ShareEffect> {
         self.next_cold_check = now.deadline_in(self.config.cold_snapshot_interval_ms);
-        self.forget_missing_topics()
+        self.forget_purged_topics()
     }
 
     fn expire(&mut self, now: Now) -> Vec<ShareEffect> {

@@ -20,6 +20,7 @@ type Key = (u32, Uuid);
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct PurgedTopics {
     keys: RedBlackTreeSetSync<Key>,
+    ids: RedBlackTreeSetSync<Uuid>,
     oldest_first: QueueSync<Key>,
 }
 
@@ -27,6 +28,11 @@ impl PurgedTopics {
     #[must_use]
     pub fn contains(&self, name: &str, id: Uuid) -> bool {
         self.keys.contains(&key(name, id))
+    }
+
+    #[must_use]
+    pub fn contains_id(&self, id: Uuid) -> bool {
+        self.ids.contains(&id)
     }
 
     /// Returns whether a topic of this name was purged. Rarely, that is also true of another name.
@@ -54,9 +60,13 @@ impl PurgedTopics {
 
     fn insert(&mut self, key: Key) {
         self.keys.insert_mut(key);
+        self.ids.insert_mut(key.1);
         self.oldest_first.enqueue_mut(key);
-        if self.oldest_first.len() > TOPICS_MAX {
-            self.oldest_first.peek().into_iter().for_each(|oldest| _ = self.keys.remove_mut(oldest));
+        if self.oldest_first.len() > TOPICS_MAX
+            && let Some(oldest) = self.oldest_first.peek().copied()
+        {
+            self.keys.remove_mut(&oldest);
+            self.ids.remove_mut(&oldest.1);
             self.oldest_first.dequeue_mut();
         }
     }
@@ -81,6 +91,7 @@ mod tests {
         loaded.apply(&purged.records(), Offset(0)).unwrap();
         assert!(*loaded.purged_topics() == purged);
         assert_eq!([1, 2].map(|id| purged.contains("t1", Uuid::from_u128(id))), [true, false]);
+        assert_eq!([0, 1].map(|id| purged.contains_id(Uuid::from_u128(id))), [false, true]);
         assert_eq!(["t0", "t1"].map(|name| purged.may_contain_name(name)), [false, true]);
     }
 }

@@ -49,10 +49,12 @@ impl ShareShard {
         writes.into_iter().map(Effect::Write).collect()
     }
 
-    /// Removes the state of topics that were deleted while no shard was loaded. This is safe because the
-    /// loading broker knows at least the topics that the log's writers knew.
-    pub(super) fn forget_missing_topics(&self) -> Vec<ShareEffect> {
-        let gone = self.partitions.keys().filter(|key| self.host.partitions(&key.topic_id).is_none());
+    /// Removes the state of topics that were purged while no shard was loaded. An unknown topic keeps its
+    /// state, because restored metadata may be older than the topic.
+    pub(super) fn forget_purged_topics(&self) -> Vec<ShareEffect> {
+        let gone = self.partitions.keys().filter(|key| {
+            self.host.partitions(&key.topic_id).is_none() && self.host.is_purged(&key.topic_id)
+        });
         writes(gone.map(records::tombstone).collect()).map(Effect::Write).collect()
     }
 }

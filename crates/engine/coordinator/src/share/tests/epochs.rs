@@ -79,7 +79,7 @@ fn unknown_partitions_and_negative_numbers_are_rejected() {
         initialize(0, 0, 0),
         read(0, 0),
         write(0, 0, Vec::new()),
-        ShareRequest::Delete { key: key(0) },
+        ShareRequest::Delete { key: key(1) },
         ShareRequest::ReadSummary { key: key(0) },
     ] {
         assert_eq!(error(world.ask(request)), Some(ErrorCode::UnknownTopicOrPartition));

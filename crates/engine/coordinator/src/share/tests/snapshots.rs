@@ -73,14 +73,26 @@ fn cold_share_partition_does_not_block_log_pruning() {
 }
 
 #[test]
-fn the_state_of_a_topic_that_was_deleted_meanwhile_is_not_loaded() {
+fn the_state_of_a_topic_that_was_purged_meanwhile_is_not_loaded() {
     let mut world = World::new(500);
     world.ask(initialize(0, 0, 0));
     world.restart();
     assert_eq!(kinds(&world), "S");
     world.partitions.store(0, Ordering::Relaxed);
+    world.is_purged = true;
     world.restart();
     assert_eq!(kinds(&world), "Sx");
     world.partitions.store(1, Ordering::Relaxed);
     assert!(matches!(world.ask(read(0, 0)), ShareResponse::Read(Err(_))));
+}
+
+#[test]
+fn the_state_of_an_unknown_topic_stays_until_its_group_deletes_it() {
+    let mut world = World::new(500);
+    world.ask(initialize(0, 0, 7));
+    world.partitions.store(0, Ordering::Relaxed);
+    world.restart();
+    assert_eq!(kinds(&world), "S");
+    assert_eq!(world.ask(ShareRequest::Delete { key: key(0) }), ShareResponse::Done(Ok(())));
+    assert_eq!(kinds(&world), "Sx");
 }

@@ -19,14 +19,23 @@ pub(super) struct World {
     end: Offset,
     /// The partition count of every topic.
     pub(super) partitions: Arc<AtomicI32>,
+    /// Whether every topic is purged, from the next restart on.
+    pub(super) is_purged: bool,
     pub(super) config: ShareConfig,
 }
 
-struct Host(Arc<AtomicI32>);
+struct Host {
+    partitions: Arc<AtomicI32>,
+    is_purged: bool,
+}
 
 impl ShareHost for Host {
     fn partitions(&self, _topic_id: &Uuid) -> Option<i32> {
-        Some(self.0.load(Ordering::Relaxed)).filter(|partitions| *partitions > 0)
+        Some(self.partitions.load(Ordering::Relaxed)).filter(|partitions| *partitions > 0)
+    }
+
+    fn is_purged(&self, _topic_id: &Uuid) -> bool {
+        self.is_purged
     }
 }
 
@@ -34,7 +43,8 @@ impl World {
     pub(super) fn new(updates_per_snapshot: u32) -> Self {
         let config = ShareConfig { updates_per_snapshot, ..ShareConfig::default() };
         let partitions = Arc::new(AtomicI32::new(4));
-        let mut shard = ShareShard::new(config.clone(), Box::new(Host(Arc::clone(&partitions))));
+        let host = Host { partitions: Arc::clone(&partitions), is_purged: false };
+        let mut shard = ShareShard::new(config.clone(), Box::new(host));
         let now = Now { wall: Millis(1_000_000), monotonic: Monotonic(500) };
         assert_eq!(shard.loaded(now), []);
         Self {
@@ -44,6 +54,7 @@ impl World {
             log: Vec::new(),
             end: Offset::ZERO,
             partitions,
+            is_purged: false,
             config,
         }
     }
@@ -79,7 +90,8 @@ impl World {
 
     /// Replaces the shard with one loaded from the log.
     pub(super) fn restart(&mut self) {
-        let mut fresh = ShareShard::new(self.config.clone(), Box::new(Host(Arc::clone(&self.partitions))));
+        let host = Host { partitions: Arc::clone(&self.partitions), is_purged: self.is_purged };
+        let mut fresh = ShareShard::new(self.config.clone(), Box::new(host));
         for (offset, record) in &self.log {
             replay(&mut fresh, self.clocks(), *offset, record);
         }
