@@ -21,6 +21,16 @@ const SNAPSHOT_BYTES: u64 = 64 << 20;
 /// With at most this many producers, the snapshot is written inline during an append.
 const INLINE_SNAPSHOT_PRODUCERS_MAX: usize = 1_000;
 
+/// The producer state at an offset, from a snapshot and the batches after it.
+#[derive(Default)]
+pub(super) struct RebuiltProducers {
+    state: ProducerState,
+    snapshot_offset: Offset,
+    /// No transaction that is open at or after the snapshot has a record before this offset.
+    undecided_from: Offset,
+    later_snapshots: Vec<Offset>,
+}
+
 impl Log {
     /// Returns the first offset of the earliest transaction that has no marker below the high watermark.
     pub fn first_unstable_offset(&mut self, high_watermark: Offset) -> Option<Offset> {
@@ -180,22 +190,35 @@ impl Log {
             .map_err(|error| StorageError::io(&self.location.dir, error))
     }
 
-    /// Rebuilds the producer state at the log's end after a truncation.
-    pub(super) fn restore_producers(&mut self) -> Result<(), StorageError> {
-        let Some(stored) = &mut self.stored else { return Ok(()) };
-        let end = self.log_end_offset;
+    /// Rebuilds the producer state that the log would have if it ended at `end`. Changes nothing.
+    pub(super) fn rebuild_producers(&self, end: Offset) -> Result<RebuiltProducers, StorageError> {
+        let Some(stored) = &self.stored else { return Ok(RebuiltProducers::default()) };
         let failed = |error| StorageError::io(&self.location.dir, error);
         let names = self.location.fs.read_dir(&self.location.dir).map_err(failed)?;
-        let (behind, usable): (Vec<Offset>, Vec<Offset>) =
+        let (later_snapshots, usable): (Vec<Offset>, Vec<Offset>) =
             snapshots(&names).into_iter().partition(|offset| *offset > end);
-        remove_snapshots(&self.location, &behind).map_err(failed)?;
-        let (from, mut producers) = load_snapshot(&self.location, &usable).map_err(failed)?;
-        stored.snapshot_offset = from;
-        remember_batches(&stored.segments, from, &mut producers, Millis(i64::MIN))?;
-        replay(&stored.segments, from, end, &mut producers, Appended::By(self.producers.last_written()))?;
-        producers.inherit_decided_transactions(&self.producers, end);
-        self.producers = producers;
-        Ok(())
+        let (from, mut state) = load_snapshot(&self.location, &usable).map_err(failed)?;
+        let undecided_from = state.first_undecided_offset().unwrap_or(from).max(Offset(0));
+        remember_batches(&stored.segments, from, &mut state, Millis(i64::MIN))?;
+        replay(&stored.segments, from, end, &mut state, Appended::By(self.producers.last_written()))?;
+        state.inherit_decided_transactions(&self.producers, end);
+        Ok(RebuiltProducers { state, snapshot_offset: from, undecided_from, later_snapshots })
+    }
+
+    /// Adopts a state that was rebuilt for the log's current end.
+    pub(super) fn replace_producers(&mut self, rebuilt: RebuiltProducers) -> Result<(), StorageError> {
+        let Some(stored) = &mut self.stored else { return Ok(()) };
+        (self.producers, stored.snapshot_offset) = (rebuilt.state, rebuilt.snapshot_offset);
+        // The replay has skipped damaged batches, so their repair must rebuild the state again.
+        for segment in &mut stored.segments {
+            if let Some(last) = segment.damage.last().filter(|it| it.to > rebuilt.snapshot_offset) {
+                let unknown = segment.unknown_outcomes.get_or_insert(rebuilt.undecided_from..last.to);
+                unknown.end = unknown.end.max(last.to);
+                stored.had_unknown_outcomes = true;
+            }
+        }
+        remove_snapshots(&self.location, &rebuilt.later_snapshots)
+            .map_err(|error| StorageError::io(&self.location.dir, error))
     }
 
     pub(super) fn clear_producers(&mut self) -> Result<(), StorageError> {

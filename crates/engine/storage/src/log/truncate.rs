@@ -14,7 +14,7 @@ impl Log {
     /// `offset` when this is called; see `ManagedLog::truncate_to`.
     ///
     /// # Errors
-    /// `Io`. The log must be reopened.
+    /// `Corrupt`, `Io`. If the cut itself has failed, the log refuses appends until it is reopened.
     pub fn truncate_to(&mut self, offset: Offset) -> Result<Offset, StorageError> {
         self.check_open()?;
         if self.is_tiered_before(offset) {
@@ -31,8 +31,14 @@ impl Log {
             }
             return Ok(end);
         }
+        let offset = offset.max(self.log_start_offset);
+        let end = self.end_without(offset)?;
+        // This can fail on a damaged batch, so it comes first. After the cut, a retry would find nothing to do, and the
+        // producer state would still have the removed batches.
+        let producers = self.rebuild_producers(end)?;
         let failed_before = std::mem::replace(&mut self.failed, true);
-        let end = self.truncate_segments(offset.max(self.log_start_offset))?;
+        self.truncate_segments(offset)?;
+        self.replace_producers(producers)?;
         self.failed = failed_before;
         self.log_end_offset = end;
         self.truncate_gaps();
@@ -61,8 +67,7 @@ impl Log {
         } else {
             self.epochs.truncate_from_end(end);
         }
-        self.store_epochs()?;
-        self.restore_producers()?;
+        self.store_trimmed_epochs()?;
         // The epochs of deleted records are forgotten, so a batch of an older epoch may follow them. Recovery would reject
         // that within one segment.
         let active = self.stored.as_ref().map(|stored| stored.active());
@@ -111,9 +116,8 @@ impl Log {
         Ok(first_to_go.min(self.log_start_offset))
     }
 
-    fn truncate_segments(&mut self, offset: Offset) -> Result<Offset, StorageError> {
-        let end = self.end_without(offset)?;
-        let Some(stored) = &mut self.stored else { return Ok(end) };
+    fn truncate_segments(&mut self, offset: Offset) -> Result<(), StorageError> {
+        let Some(stored) = &mut self.stored else { return Ok(()) };
         stored.forget_zeros();
         let segments_before = stored.segments.len();
         // Remove the last segment first, so that a crash midway leaves no gap.
@@ -129,7 +133,7 @@ impl Log {
         if has_removed_segments {
             self.sync_dir()?;
         }
-        Ok(end)
+        Ok(())
     }
 
     /// Discards all records and restarts the log at `offset`. The caller must first make that start offset durable, as
@@ -200,14 +204,19 @@ impl Log {
             if let Some(stored) = &mut self.stored {
                 stored.epochs_changed |= changed;
             }
-            match self.store_epochs() {
-                // Opening the log trims the old epochs again, and the next write stores the checkpoint.
-                Err(error) if error.fault().is_transient() => {
-                    tracing::debug!(partition = %self.partition, %error, "failed to write the leader epoch checkpoint; will retry");
-                }
-                stored => stored?,
-            }
+            self.store_trimmed_epochs()?;
         }
         Ok(self.earliest_offset())
+    }
+
+    /// Tolerates a full disk: opening the log trims the epochs again, and the next write stores the checkpoint.
+    fn store_trimmed_epochs(&mut self) -> Result<(), StorageError> {
+        match self.store_epochs() {
+            Err(error) if error.fault().is_transient() => {
+                tracing::debug!(partition = %self.partition, %error, "failed to write the leader epoch checkpoint; will retry");
+                Ok(())
+            }
+            stored => stored,
+        }
     }
 }

@@ -88,3 +88,22 @@ fn an_aborted_transaction_is_known_to_readers_and_after_a_crash_though_its_index
         assert_eq!(aborted(&log), [(0, 1), (2, 3)]);
     }
 }
+
+#[test]
+fn no_failed_truncation_takes_a_removed_batch_for_a_duplicate() {
+    let retried = BatchOf { producer: Some((7, 0, 1)), attributes: 0x10, ..BatchOf::default() }.valid();
+    let mut appended = 0;
+    for writes_before_failure in 0..12 {
+        let fs = SimFs::new();
+        let mut log = log_on(&fs);
+        append(&mut log, 0).unwrap();
+        log.append_as_leader(&retried, LeaderEpoch(1), NOW).unwrap();
+        fs.fail_write(writes_before_failure, Errno::NOSPC);
+        log.truncate_to(Offset(1)).or_else(|_| log.truncate_to(Offset(1))).unwrap();
+        if let Ok(info) = log.append_as_leader(&retried, LeaderEpoch(2), NOW) {
+            assert!(!info.is_duplicate, "after {writes_before_failure} writes");
+            appended += 1;
+        }
+    }
+    assert!(appended > 0);
+}

@@ -63,6 +63,37 @@ fn a_truncation_waits_for_the_repair_of_a_transaction_index() {
 }
 
 #[test]
+fn a_truncation_after_a_damaged_batch_forgets_no_transaction() {
+    let case = Case::new(false);
+    let [_, disk] = case.disks();
+    let (intact, _) = case.recover(&disk.only_synced()).unwrap();
+    // The commit marker of one transaction, and the first batch of the next, which is aborted.
+    for (damaged, is_repaired_first) in [(54, false), (54, true), (55, false), (55, true)] {
+        let (fs, logs, log) = opened(&case, &disk);
+        let extent = log.lock().unwrap().read(Offset(damaged), END, 1, true).unwrap().extent.unwrap();
+        let path = format!("/a/t-0/{:020}.log", extent.segment.0);
+        fs.flip_bits(Path::new(&path), extent.positions.start as usize + 65, 1).unwrap();
+        log.check_disk(&log.truncate_to(Offset(58)).unwrap_err());
+        assert_eq!(log.lock().unwrap().log_end_offset(), END);
+
+        let scrubber = Scrubber::load(Arc::clone(&logs), Arc::clone(log.dir()));
+        scrubber.examine_suspects(&|_: &_| Some((log.topic_id(), case.config.clone())), &Fixed);
+        let copy = |offset: Offset| case.batches.get(offset.0 as usize).cloned();
+        let mend = || repair(&log, extent.segment, &mut |_| Ok(Some(Box::new(copy))), &Fixed).unwrap();
+        if is_repaired_first {
+            mend();
+        }
+        assert_eq!(log.truncate_to(Offset(58)).unwrap(), Offset(58));
+        case.batches[58..].iter().for_each(|batch| case.write(&log, batch));
+        if !is_repaired_first {
+            assert!(log.lock().unwrap().aborted_transactions(Offset(53), Offset(54)).is_err());
+            mend();
+        }
+        assert!(case.serve(&logs, &log).unwrap().0 == intact, "{damaged}, {is_repaired_first}");
+    }
+}
+
+#[test]
 fn a_crash_right_after_a_change_leaves_no_transaction_index_unverified() {
     let changes: [fn(&Arc<ManagedLog>); 3] = [
         |log| assert_eq!(log.truncate_to(Offset(45)).unwrap(), Offset(45)),
