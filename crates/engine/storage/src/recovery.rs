@@ -15,6 +15,7 @@ mod epochs;
 mod facts;
 mod files;
 mod finish;
+mod holes;
 mod plan;
 mod producers;
 mod quarantine;

@@ -55,6 +55,21 @@ pub(crate) struct JournaledTail {
     pub(crate) batches: Bytes,
 }
 
+impl JournaledTail {
+    /// Pairs each of a log's `tails`, which are in write order, with the lowest start of a later one. Its batches from there on were truncated.
+    pub(crate) fn with_truncations<'a>(
+        tails: impl DoubleEndedIterator<Item = &'a Self>,
+    ) -> Vec<(&'a Self, Offset)> {
+        let (mut paired, mut truncated_from) = (Vec::new(), Offset(i64::MAX));
+        for tail in tails.rev() {
+            paired.push((tail, truncated_from));
+            truncated_from = truncated_from.min(tail.from);
+        }
+        paired.reverse();
+        paired
+    }
+}
+
 /// Returns the bytes that a tail with `len` bytes of batches takes in a frame.
 pub(crate) fn encoded_len(topic: &str, len: usize) -> usize {
     TAIL_HEADER_LEN + topic.len() + len + EPOCH_LEN

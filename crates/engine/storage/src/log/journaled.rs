@@ -27,13 +27,9 @@ impl Log {
         log_start_offset: Offset,
         now: Millis,
     ) -> Result<(), StorageError> {
-        let (mut truncated_from, mut appended) = (Offset(i64::MAX), 0);
-        let mut bounded = Vec::with_capacity(tails.len());
-        for tail in tails.iter().rev().filter(|tail| tail.topic_id == self.topic_id) {
-            bounded.push((tail, truncated_from));
-            truncated_from = truncated_from.min(tail.from);
-        }
-        for (tail, truncated_from) in bounded.into_iter().rev() {
+        let (topic_id, mut appended) = (self.topic_id, 0);
+        let own_tails = tails.iter().filter(|tail| tail.topic_id == topic_id);
+        for (tail, truncated_from) in JournaledTail::with_truncations(own_tails) {
             // The files end early, but lack only deleted records.
             if self.log_end_offset < tail.from && tail.from <= log_start_offset.min(truncated_from) {
                 self.truncate_fully_and_start_at(tail.from, now)?;

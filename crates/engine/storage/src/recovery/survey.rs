@@ -2,9 +2,10 @@
 
 use std::ops::Range;
 
-use model::Offset;
 use model::batch::{BATCH_HEADER_LEN, BatchHeader};
+use model::{LeaderEpoch, Offset};
 
+use super::holes::Hole;
 use super::quarantine::quarantine;
 use super::{MissingRecords, Recovery};
 use crate::damage::Damage;
@@ -20,8 +21,19 @@ struct Findings {
     defects: Vec<Damage>,
     /// The end offset of the last intact batch.
     end: Offset,
+    /// Its leader epoch.
+    epoch: Option<LeaderEpoch>,
     /// The position after the last batch or defect.
     len: u64,
+}
+
+impl Findings {
+    /// Returns the offsets that the segment lacks before the `next` one.
+    fn hole_before(&self, next: Offset) -> Option<Hole> {
+        let trailing = self.defects.iter().find(|it| it.from >= self.end);
+        let position = trailing.map_or(self.len, |it| it.positions.start);
+        (self.end < next).then_some(Hole { from: self.end, to: next, position, epoch_before: self.epoch })
+    }
 }
 
 impl Recovery<'_> {
@@ -41,6 +53,13 @@ impl Recovery<'_> {
                 found = self.verify(&segments[index], next_base(segments), confirmed)?;
             }
             let next = next_base(segments);
+            if self.plan.has_mixed_ages
+                && let Some(hole) = next.and_then(|next| found.hole_before(next))
+                && is_unwritten(&segments[index], hole.position)?
+                && self.fill_from_journal(&mut segments[index], hole)?
+            {
+                found = self.verify(&segments[index], next, confirmed)?;
+            }
             if let Some(end) = self.mark(&mut segments[index], found, next)? {
                 self.remove_from(segments, index + 1, end)?;
                 return Ok(end);
@@ -70,9 +89,10 @@ impl Recovery<'_> {
         if let Some(next) = next.filter(|_| !self.plan.has_mixed_ages) {
             extent.known_end = segment.known_end(next, limits)?;
         }
-        let (mut end, mut len) = (base, 0);
+        let (mut end, mut epoch, mut len) = (base, None, 0);
         let mut defects = verify_readable(&*segment.file()?, &extent, &mut |header| {
             (end, len) = (header.next_offset(), len + header.size() as u64);
+            epoch = Some(header.partition_leader_epoch);
             self.report.batches_checked += 1;
         })
         .map_err(|error| StorageError::io(&segment.path(), error))?;
@@ -80,7 +100,7 @@ impl Recovery<'_> {
         // The last segment may end at any offset.
         defects.pop_if(|last| next.is_none() && last.positions.start == segment.size);
         len += defects.iter().map(|it| it.positions.end - it.positions.start).sum::<u64>();
-        Ok(Findings { defects, end, len })
+        Ok(Findings { defects, end, epoch, len })
     }
 
     /// Removes the segments that compaction merged into the one at `index` while the directory was being copied. Returns whether there were any.
@@ -109,7 +129,7 @@ impl Recovery<'_> {
         found: Findings,
         next: Option<Offset>,
     ) -> Result<Option<Offset>, StorageError> {
-        let (Findings { defects, mut end, mut len }, file_len) = (found, segment.size);
+        let (Findings { defects, mut end, mut len, .. }, file_len) = (found, segment.size);
         let (mut ends_log, mut reason) = (next.is_none(), None);
         for defect in defects {
             let Range { start, end: after } = defect.positions;

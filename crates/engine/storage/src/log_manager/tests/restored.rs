@@ -317,6 +317,41 @@ fn a_stray_log_keeps_its_batches_from_the_flush_journal() {
     assert_eq!(fs.file_len(&kept).unwrap(), batches[1].len() as u64);
 }
 
+#[test]
+fn a_volume_snapshot_right_after_a_roll_has_every_acknowledged_record() {
+    let fs = SimFs::new();
+    fs.set_flushes_manually(true);
+    fs.set_journal_sizes(crate::fs::JournalSizes::FULL);
+    let logs = open(&fs, &["/a"]);
+    let config = LogConfig { flush_messages: 1, ..LogConfig::default() };
+    let log = logs.get_or_create(&partition("t", 0), id(7), config, NOW).unwrap();
+    logs.write_checkpoints();
+    for base_offset in 0..5 {
+        log.lock()
+            .unwrap()
+            .append_as_follower(BatchOf { base_offset, ..BatchOf::default() }.bytes(), NOW)
+            .unwrap();
+        log.request_flush();
+        let mut round = log.dir().flusher().begin_round().unwrap();
+        round.sync();
+        round.end();
+    }
+    let mut log = log.lock().unwrap();
+    assert_eq!((log.recovery_point(), log.durable_end()), (Offset(1), Offset(5)), "the journal has the rest");
+    log.roll(Offset(5), NOW).unwrap();
+    drop(log);
+    for seed in 0..60 {
+        let snapshot = fs.crash(seed);
+        snapshot.open(Path::new("/a/.restored"), crate::fs::Open::CreateNew).unwrap();
+        let logs = open(&snapshot, &["/a"]);
+        assert_eq!(
+            offsets(&open_log(&logs, Redundancy::OnlyReplica).unwrap()),
+            [0, 1, 2, 3, 4],
+            "seed {seed}"
+        );
+    }
+}
+
 fn open_on_disk(dir: &Path) -> LogManager {
     let options = LogManagerOptions {
         log_dirs: vec![dir.to_owned()],
