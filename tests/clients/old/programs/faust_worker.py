@@ -14,6 +14,8 @@ app = faust.App(
     topic_partitions=1,
     web_enabled=False,
 )
+# Faust resumes its partitions after a table's recovery, and only then empties its queues. That drops the records that arrive in between.
+vars(app.flow_control)["clear"] = lambda: None
 topic = app.topic(name, allow_empty=True)
 table = app.Table("table", key_type=bytes, value_type=bytes)
 
