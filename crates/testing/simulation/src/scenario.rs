@@ -90,7 +90,6 @@ async fn revive_partitions(world: Rc<World>) {
             || !world.ledgers.borrow().contains_key(name)
             || world.deleted_topics.borrow().contains(name)
     };
-    let mut has_restarted = false;
     loop {
         pause(20_000..=40_000).await;
         let cluster = world.client().cluster();
@@ -100,15 +99,14 @@ async fn revive_partitions(world: Rc<World>) {
             let partitions = topic.partitions.iter().filter(|partition| partition.leader.is_none());
             offline.extend(partitions.map(|partition| (topic.name.to_string(), partition.index)));
         }
-        let lacks_files = offline.iter().any(|(topic, index)| alarms::is_uncertain(topic, *index));
-        // A partition that was offline when eligible leader replicas were enabled has no last leader to wait for.
-        let needs_operator = lacks_files && has_restarted && world.toggles_features.get();
-        if !offline.is_empty() && (world.has_lost_disk.get() || needs_operator) {
+        // If eligible leader replicas are enabled or disabled while a partition is offline, it has no last leader to wait for.
+        let mut partitions = metadata.topics.iter().flat_map(|topic| &topic.partitions);
+        let lacks_last_leader = world.toggles_features.get() && partitions.any(|it| it.isr.is_empty());
+        if !offline.is_empty() && (world.has_lost_disk.get() || lacks_last_leader) {
             drop(partitions::elect(&cluster, Some(&offline), true).await);
         }
-        if lacks_files {
+        if offline.iter().any(|(topic, index)| alarms::is_uncertain(topic, *index)) {
             world.nodes.iter().for_each(Node::kill);
-            has_restarted = true;
         }
     }
 }
