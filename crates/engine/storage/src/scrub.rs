@@ -203,7 +203,10 @@ impl Scrubber {
         let needs_copy = found.iter().any(|damage| damage.to > locked.log_start_offset());
         let needs_rewrite = !found.is_empty() || suspicion == Suspicion::ReadFailed || still_open.is_some();
         let has_unknown_outcomes = locked.set_damage(base_offset, found);
-        drop((locked, structure));
+        drop(locked);
+        // After the checkpointed recovery point, a recovery would take the damage for a torn write, and end the log there.
+        let checkpointed = if needs_copy { log.store_recovery_point(Offset(i64::MAX)) } else { Ok(()) };
+        drop(structure);
         if needs_copy {
             self.damaged.lock().insert(log.partition().clone(), Arc::downgrade(log));
         } else if needs_rewrite || has_unknown_outcomes {
@@ -218,7 +221,7 @@ impl Scrubber {
                 Err(_) => {}
             }
         }
-        Ok(())
+        checkpointed
     }
 
     /// See [`Log::replace_removed_file`]. If the whole log directory was emptied, it goes offline instead: a few saved logs would
@@ -233,6 +236,8 @@ impl Scrubber {
             self.dir.take_offline(&io::Error::other("its files were removed while the node was running"));
             return Err(StorageError::io(&identity, io::ErrorKind::NotFound.into()));
         }
+        // Once some of its files are back, only the recovery point shows that the log was longer.
+        log.store_recovery_point(Offset(i64::MAX))?;
         log.lock().map_or(Ok(None), |mut log| log.replace_removed_file(base_offset))
     }
 

@@ -8,6 +8,7 @@ use std::sync::Arc;
 use model::Offset;
 
 use super::{Log, StorageError};
+use crate::epoch_cache::replace_checkpoint;
 use crate::fs::{File, Open};
 use crate::location::{LOG_SUFFIX, parse_file_name};
 
@@ -39,8 +40,9 @@ impl Log {
             .and_then(|()| dir.parent().map_or(Ok(()), |it| fs.sync_dir(it)))
             .map_err(failed)?;
         self.topic_id_file()?.iter().try_for_each(|file| file.sync_data()).map_err(failed)?;
-        self.stored.iter_mut().for_each(|stored| stored.epochs_changed = true);
-        self.store_epochs()?;
+        // A recovery cannot rebuild the leader epochs of the removed batches.
+        replace_checkpoint(&self.location, &self.epochs)?.sync_data().map_err(failed)?;
+        fs.sync_dir(&dir).map_err(failed)?;
         let Some(stored) = &mut self.stored else { return Ok(None) };
         let index = stored.segment_of(base_offset);
         let is_active = index + 1 == stored.segments.len();

@@ -139,3 +139,42 @@ fn a_log_directory_that_is_emptied_while_in_use_goes_offline() {
     examine(&case, &logs, &log);
     assert!(log.dir().is_offline() && !fs.exists(Path::new("/a/t-0")));
 }
+
+#[test]
+fn a_known_loss_after_the_last_checkpoint_does_not_pass_for_a_torn_write() {
+    let case = Case::new(false);
+    let (intact, _) = case.recover(&case.disks()[1]).unwrap();
+    let harms: [fn(&SimFs, &Path); 3] = [
+        |fs, _| fs.remove_dir_all(Path::new("/a/t-0")).unwrap(),
+        |fs, path| harm(fs, path, Harm::Removed),
+        |fs, path| harm(fs, path, Harm::FlippedBit(90)),
+    ];
+    for (index, harm) in harms.into_iter().enumerate() {
+        let fs = SimFs::new();
+        let logs = Arc::new(manager(&fs));
+        let log = case.open(&logs, NOW).unwrap();
+        logs.write_checkpoints();
+        let (last, old) = case.batches.split_last().unwrap();
+        old.iter().for_each(|batch| case.write(&log, batch));
+        let base = header(last).base_offset;
+        log.lock().unwrap().delete_records_before(START).unwrap();
+        log.lock().unwrap().roll(base, NOW).unwrap();
+        log.lock().unwrap().sync().unwrap();
+        logs.write_checkpoints();
+        // The last batch is durable only in its segment, and no checkpoint counts it.
+        log.lock().unwrap().append_as_follower(last.clone(), NOW).unwrap();
+        log.lock().unwrap().sync().unwrap();
+        fs.file_cache().close_idle();
+
+        harm(&fs, Path::new(&format!("/a/t-0/{:020}.log", base.0)));
+        fs.sync_all();
+        log.dir().suspect(log.partition(), base, Suspicion::Invalid);
+        examine(&case, &logs, &log);
+        assert_eq!(log.lock().unwrap().damage().last().unwrap().to, END);
+
+        let logs = manager(&fs.only_synced());
+        let end = case.open(&logs, NOW).ok().map(|log| log.lock().unwrap().log_end_offset());
+        assert!(end.is_none_or(|end| end == END), "harm {index}: a replica in the ISR ends at {end:?}");
+        assert!(case.recover(&fs.only_synced()).unwrap().0 == intact, "harm {index}");
+    }
+}
