@@ -81,7 +81,7 @@ pub(crate) async fn step<T>(name: &str, work: impl Future<Output = T>) -> T {
     timeout(STEP_TIME_MAX, work).await.unwrap_or_else(|_| panic!("{name} did not finish"))
 }
 
-/// Does what the manual says for a new or undeleted partition without a leader. All nodes are running, so no record may be lost.
+/// Does what the manual says for a partition that waits for an operator. All nodes are running, so no record may be lost.
 async fn revive_partitions(world: Rc<World>) {
     // A broker with several directories reports where a replica is some time after it got it, and no client can tell when.
     let are_all_new = world.plan.log_dirs.len() > 1;
@@ -94,18 +94,22 @@ async fn revive_partitions(world: Rc<World>) {
         pause(20_000..=40_000).await;
         let cluster = world.client().cluster();
         let Ok(metadata) = cluster.metadata(Topics::All).await else { continue };
-        let mut offline = Vec::new();
-        for topic in metadata.topics.iter().filter(|topic| is_new(&topic.name)) {
-            let partitions = topic.partitions.iter().filter(|partition| partition.leader.is_none());
-            offline.extend(partitions.map(|partition| (topic.name.to_string(), partition.index)));
+        let (mut to_elect, mut lacks_files) = (Vec::new(), false);
+        for topic in &metadata.topics {
+            let is_new = is_new(&topic.name);
+            for partition in topic.partitions.iter().filter(|partition| partition.leader.is_none()) {
+                // Without eligible leader replicas, or after a change of that feature, no replica may be known to be complete.
+                let lacks_candidates = world.toggles_features.get() && partition.isr.is_empty();
+                if lacks_candidates || is_new && world.has_lost_disk.get() {
+                    to_elect.push((topic.name.to_string(), partition.index));
+                }
+                lacks_files |= is_new && alarms::is_uncertain(&topic.name, partition.index);
+            }
         }
-        // If eligible leader replicas are enabled or disabled while a partition is offline, it has no last leader to wait for.
-        let mut partitions = metadata.topics.iter().flat_map(|topic| &topic.partitions);
-        let lacks_last_leader = world.toggles_features.get() && partitions.any(|it| it.isr.is_empty());
-        if !offline.is_empty() && (world.has_lost_disk.get() || lacks_last_leader) {
-            drop(partitions::elect(&cluster, Some(&offline), true).await);
+        if !to_elect.is_empty() {
+            drop(partitions::elect(&cluster, Some(&to_elect), true).await);
         }
-        if offline.iter().any(|(topic, index)| alarms::is_uncertain(topic, *index)) {
+        if lacks_files {
             world.nodes.iter().for_each(Node::kill);
         }
     }
