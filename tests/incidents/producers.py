@@ -1,6 +1,8 @@
 """Incidents of producers, and of clients' credentials."""
 
 import json
+import socket
+import ssl
 import time
 from contextlib import suppress
 from functools import partial
@@ -85,6 +87,12 @@ def expiring_certificates(stage: Stage) -> None:
     stage.create("meters")
     file = str(secured(stage).issue("meter", 5))
     meter = partial(stage.producing, "meter", "meters", ssl_key_location=file, ssl_certificate_location=file, **tls(stage))
+    # Every broker sees the old certificate, and the producer shows the new one only to those that it needs.
+    context = ssl.create_default_context(cafile=stage.cluster.dir / "ca.pem")
+    context.load_cert_chain(file)
+    for port in secured(stage).ports[3:6]:
+        with context.wrap_socket(socket.create_connection(("127.0.0.1", port)), server_hostname="127.0.0.1") as connection:
+            connection.unwrap()
     with meter():
         stage.expect("certificate of client .* CN=meter expires in 4d")
     secured(stage).issue("meter", 400)

@@ -58,6 +58,8 @@ pub struct Client {
     /// Name and version. Empty if the client sent none.
     pub software: String,
     pub connections: u64,
+    /// Seconds since it last opened a connection.
+    pub connected_s_ago: Option<u32>,
     pub traffic: Traffic,
     /// The idempotent producers that it created in each of the last three complete intervals.
     pub new_producers: [u64; 3],

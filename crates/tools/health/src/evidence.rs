@@ -2,11 +2,12 @@
 
 use std::cmp::Reverse;
 use std::collections::btree_map::Entry;
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, HashMap, HashSet};
+use std::net::IpAddr;
 use std::time::Duration;
 
 use client::{ClientError, Cluster, Target};
-use diagnosis::clients::{self, Client, Reason, Traffic};
+use diagnosis::clients::{self, Client, Reason, Traffic, Trouble};
 use diagnosis::progress::{self, Group, Partition, State};
 use futures_util::future::join_all;
 use model::BrokerId;
@@ -118,6 +119,7 @@ impl Reports<Vec<Client>> {
             }
         }
         let mut clients: Vec<Client> = merged.into_values().collect();
+        self.forget_renewed_certificates(&mut clients);
         clients.iter_mut().for_each(|client| client.troubles.sort_by_key(|it| (!it.is_ongoing(), it.reason)));
         clients.sort_by_cached_key(|client| {
             let troubles =
@@ -130,6 +132,34 @@ impl Reports<Vec<Client>> {
         });
         clients
     }
+
+    /// A broker learns of a renewed certificate only if the client connects to it again. A later connection to a broker that reports no
+    /// expiry shows the renewal too.
+    fn forget_renewed_certificates(&self, merged: &mut [Client]) {
+        let is_expiry = |trouble: &Trouble| trouble.reason == Reason::CertificateExpiring;
+        let mut accepted_s_ago = HashMap::new();
+        for (_, clients) in &self.of_brokers {
+            let expiring: HashSet<_> = clients
+                .iter()
+                .filter(|it| it.troubles.iter().any(is_expiry))
+                .map(certificate_holder)
+                .collect();
+            for client in clients.iter().filter(|it| !expiring.contains(&certificate_holder(it))) {
+                let latest = accepted_s_ago.entry(certificate_holder(client)).or_insert(u32::MAX);
+                *latest = client.connected_s_ago.unwrap_or(u32::MAX).min(*latest);
+            }
+        }
+        for client in merged {
+            let Some(&accepted_s_ago) = accepted_s_ago.get(&certificate_holder(client)) else { continue };
+            // The brokers count whole seconds, each from its own start.
+            client.troubles.retain(|it| !is_expiry(it) || accepted_s_ago > it.last_s_ago.saturating_add(1));
+        }
+    }
+}
+
+/// Returns the address and the user. A TLS handshake has no client id.
+fn certificate_holder(client: &Client) -> (IpAddr, &str) {
+    (client.identity.address, &client.identity.user)
 }
 
 fn merge(sum: &mut Client, other: &Client) {
@@ -140,6 +170,7 @@ fn merge(sum: &mut Client, other: &Client) {
         sum.software.clone_from(&other.software);
     }
     sum.connections += other.connections;
+    sum.connected_s_ago = sum.connected_s_ago.into_iter().chain(other.connected_s_ago).min();
     add(&mut sum.traffic, other.traffic);
     sum.new_producers.iter_mut().zip(other.new_producers).for_each(|(sum, count)| *sum += count);
     sum.throttled_ms_per_minute = sum.throttled_ms_per_minute.max(other.throttled_ms_per_minute);

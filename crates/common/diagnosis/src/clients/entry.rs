@@ -53,6 +53,7 @@ pub struct Read {
 pub(super) struct Entry {
     pub(super) software: Box<str>,
     pub(super) connections: u64,
+    pub(super) connected_at: Option<u32>,
     pub(super) used_at: u32,
     pub(super) producers: Window,
     written: Window,
@@ -220,6 +221,7 @@ impl Entry {
             identity,
             software: self.software.to_string(),
             connections: self.connections,
+            connected_s_ago: self.connected_at.map(|at| now.saturating_sub(at)),
             traffic: traffic(&self.written, &self.read),
             new_producers,
             throttled_ms_per_minute: self.throttled_ms.per_minute(now),

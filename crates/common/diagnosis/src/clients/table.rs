@@ -42,7 +42,7 @@ impl ClientTable {
     #[must_use]
     pub fn connect(self: &Arc<Self>, identity: Identity) -> Connection {
         let connection = Connection { table: Arc::clone(self), identity, link: Mutex::default() };
-        connection.update(0, |_, _| {});
+        connection.update(0, |entry, now| entry.connected_at = Some(now));
         connection
     }
 

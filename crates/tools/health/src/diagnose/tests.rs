@@ -57,6 +57,31 @@ fn numbered_producers_are_one_leak_but_a_start_is_none() {
 }
 
 #[test]
+fn a_certificate_that_is_renewed_at_one_broker_is_renewed_at_all() {
+    let findings = |connected_at: u32, is_renewed: bool| {
+        let [first, second] = [(); 2].map(|()| Arc::new(ClientTable::default()));
+        let expiry = Occurrence::new(Reason::CertificateExpiring, Resource::Cluster, &"listener A");
+        first.advance(100);
+        first.note(&identity(""), "", expiry);
+        second.advance(connected_at);
+        if !is_renewed {
+            second.note(&identity(""), "", expiry);
+        }
+        let _connection = second.connect(identity("meter"));
+        let report = |(id, table): (i32, Arc<ClientTable>)| {
+            table.advance(300);
+            (BrokerId(id), table.report())
+        };
+        let of_brokers = [(1, first), (2, second)].map(report).into();
+        let reports = crate::evidence::Reports { of_brokers, errors: Vec::new() };
+        evaluate(&Facts { clients: reports.merged(), ..Facts::default() }).len()
+    };
+    assert_eq!(findings(200, true), 0);
+    assert_eq!(findings(200, false), 1);
+    assert_eq!(findings(50, true), 1, "a connection from before the warning proves no renewal");
+}
+
+#[test]
 fn only_a_long_unused_group_may_be_deleted_and_its_name_stays_one_word() {
     let remedy = |state, committed_ms_ago| {
         let partitions = vec![Partition { topic: "t".to_owned(), state, ..Partition::default() }];
