@@ -157,6 +157,7 @@ impl Clusters {
         let last = contents.keys().rfind(|(partition, _)| *partition == 0);
         if let Some(application) = application {
             Box::pin(application.check_nothing_skipped(self, &contents)).await;
+            Box::pin(access::resolve_role_conflict(self, source)).await;
             Box::pin(application.check_one_cluster(self, source)).await;
         }
         let check_copy = group::check_copy(self, source, last.map_or(0, |(_, offset)| *offset));

@@ -20,6 +20,7 @@ use crate::world::eventually;
 
 const MECHANISM: ScramMechanism = ScramMechanism::Sha256;
 const ROLE: &str = "mirrored";
+const ROLE_CONFLICT: &str = "these members are not copied";
 /// Kafka's codes.
 const TOPIC_RESOURCE: i8 = 2;
 const LITERAL: i8 = 3;
@@ -135,9 +136,8 @@ async fn list(cluster: &Cluster) -> Result<BTreeSet<Grant>, ClientError> {
 /// Repeats in the `source` those revocations of the tenants workload that `differences` name. That workload stays with the first cluster
 /// when it becomes the target, and the mirror does not restore what it has revoked there.
 async fn repeat_team_revocations(source: &Cluster, differences: &[String]) -> Result<(), ClientError> {
-    let revocations = differences
-        .iter()
-        .filter(|it| it.ends_with("repeat that there") || it.starts_with("these members are not copied"));
+    let revocations =
+        differences.iter().filter(|it| it.ends_with("repeat that there") || it.starts_with(ROLE_CONFLICT));
     for word in revocations.flat_map(|it| it.split(' ')) {
         if word.starts_with("User:member-") {
             let (role, members) = ("team-members".to_owned(), [word.to_owned()].into());
@@ -149,6 +149,22 @@ async fn repeat_team_revocations(source: &Cluster, differences: &[String]) -> Re
         }
     }
     Ok(())
+}
+
+/// Resolves the conflict that the tenants workload causes by changing its role in the target. It prevents every promotion.
+pub(super) async fn resolve_role_conflict(clusters: &Clusters, source: usize) {
+    if source == 0 {
+        return;
+    }
+    let is_resolved = async || {
+        operator::sync_access(clusters, 1 - source).await;
+        let mut conflicts =
+            operator::differences(clusters, 1 - source).await.map_err(|error| error.to_string())?;
+        conflicts.retain(|it| it.starts_with(ROLE_CONFLICT));
+        drop(repeat_team_revocations(&clusters.client(source).cluster(), &conflicts).await);
+        if conflicts.is_empty() { Ok(()) } else { Err(format!("{conflicts:?}")) }
+    };
+    eventually("roles without a conflict", is_resolved).await;
 }
 
 impl Access {
