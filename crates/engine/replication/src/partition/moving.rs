@@ -100,10 +100,7 @@ fn copy_round(
     now: Millis,
     monotonic: Monotonic,
 ) -> Result<Copied, PartitionError> {
-    let of_copy = |error: StorageError| {
-        future.check_disk(&error);
-        PartitionError::Storage(error)
-    };
+    let of_copy = |error| copy_failed(future, error);
     let next = next(log, future, max_bytes, monotonic)?;
     let mut copied = Copied { bytes: 0, is_complete: false };
     match next {
@@ -138,7 +135,7 @@ fn next(
     max_bytes: usize,
     now: Monotonic,
 ) -> Result<Next, PartitionError> {
-    let copy = locked(future)?;
+    let mut copy = locked(future)?;
     let (offset, is_empty) = (copy.log_end_offset(), Log::latest_epoch(&copy).is_none());
     let is_admitted =
         log.admit_copy(CopyPosition { reader: READER, session: (0, 0), offset, is_empty }, now)?;
@@ -157,6 +154,12 @@ fn next(
     }
     if offset > end {
         return Ok(Next::Truncate(end));
+    }
+    // Not part of `RestartAt`, because a crash can leave an empty copy without its producer snapshot.
+    if offset == start
+        && let Some(producers) = original.producers_of_remote_log().map_err(|error| failed(log, error))?
+    {
+        copy.start_with_producers(producers).map_err(|error| copy_failed(future, error))?;
     }
     let read = original.read(offset, end, max_bytes, true).map_err(|error| failed(log, error))?;
     Ok(match read.slice {
@@ -179,6 +182,14 @@ fn follow_start(copy: &mut Log, start: Offset) -> Result<(), StorageError> {
     copy.delete_records_before(start).map(drop)
 }
 
+fn copy_failed(future: &FutureLog, error: StorageError) -> PartitionError {
+    future.check_disk(&error);
+    PartitionError::Storage(error)
+}
+
 fn locked(future: &FutureLog) -> Result<impl DerefMut<Target = Log>, LogGone> {
     future.lock()
 }
+
+#[cfg(test)]
+mod tests;

@@ -314,6 +314,27 @@ impl Log {
         Ok(producers)
     }
 
+    /// Returns the producer state at the local log start offset, if earlier records are in remote storage.
+    ///
+    /// # Errors
+    /// `Corrupt`, `Io`.
+    pub fn producers_of_remote_log(&self) -> Result<Option<ProducerState>, StorageError> {
+        let start = self.log_start_offset;
+        (self.earliest_offset() < start).then(|| self.producers_at(start)).transpose()
+    }
+
+    /// Sets the producer state of an empty log that continues a remote log. Without it, the marker at 105 of a
+    /// transaction that began at 90 would get no index entry in a log that starts at 100, and consumers would see
+    /// the aborted records.
+    ///
+    /// # Errors
+    /// `Io`.
+    pub fn start_with_producers(&mut self, producers: ProducerState) -> Result<(), StorageError> {
+        self.producers = producers;
+        self.stored.iter_mut().for_each(|stored| stored.snapshot_offset = Offset::NONE);
+        self.store_snapshot(self.log_end_offset)
+    }
+
     /// Returns the size of the segments that begin at or after `offset`, up to the high watermark.
     ///
     /// # Errors
@@ -348,12 +369,11 @@ impl Log {
         self.epochs = start.epochs;
         self.epochs.truncate_from_end(at);
         self.epochs.truncate_from_start(start.log_start_offset);
-        self.producers = start.producers;
         if let Some(stored) = &mut self.stored {
             stored.epochs_changed = true;
         }
         self.store_epochs()?;
-        self.store_snapshot(at)
+        self.start_with_producers(start.producers)
     }
 
     /// Truncates to an offset below the local log start offset, which discards all local segments.
