@@ -70,16 +70,6 @@ impl Node {
     }
 }
 
-/// Errors that Apache Kafka also logs when it starts on its own directory.
-const HARMLESS_ERRORS: [&str; 3] = [
-    // The controller fails to register with itself until it becomes the leader.
-    "request RequestHeader(apiKey=CONTROLLER_REGISTRATION",
-    // The machine is busy.
-    "Exceptionally slow controller event",
-    // The broker's previous session expires while a coordinator loads. It loads again after the broker has registered.
-    "because the partition is not online or is no longer the leader",
-];
-
 /// An Apache Kafka process, whose log must be free of errors when it stops.
 struct Kafka {
     process: Option<Child>,
@@ -113,9 +103,11 @@ impl Kafka {
     fn stop(mut self) {
         self.process.take().into_iter().for_each(end);
         let printed = self.printed();
+        // Kafka's controller fails to register with itself until it becomes the leader. On a busy machine, it also reports slow events.
         let is_error = |line: &&str| {
             (line.contains("] ERROR ") || line.contains("] FATAL "))
-                && !HARMLESS_ERRORS.iter().any(|harmless| line.contains(harmless))
+                && !line.contains("request RequestHeader(apiKey=CONTROLLER_REGISTRATION")
+                && !line.contains("Exceptionally slow controller event")
         };
         let errors: Vec<&str> = printed.lines().filter(is_error).collect();
         assert!(errors.is_empty(), "{errors:#?}");

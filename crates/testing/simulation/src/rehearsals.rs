@@ -25,8 +25,6 @@ use crate::{alarms, availability, history};
 
 /// Time in which a healthy node syncs a batch.
 const SYNC_TIME: Duration = Duration::from_millis(250);
-/// Additional time for the batches after an offset gap. A follower reports them as durable only once it has written a checkpoint too.
-const CHECKPOINT_TIME: Duration = Duration::from_secs(1);
 /// Time in which a healthy node completes a change to a log.
 const CHANGE_TIME: Duration = Duration::from_millis(400);
 /// Topics that are written with `acks=1`, which promises no fsync.
@@ -58,7 +56,6 @@ async fn check_appends(node: &Node) {
     let began = elapsed();
     let mut earlier = node.disk.borrow().appends();
     earlier.retain(|dir, _| !WITH_ACKS_1.iter().any(|topic| dir.to_string_lossy().contains(topic)));
-    earlier.retain(|_, it| it.last_gap.is_none_or(|written| written + CHECKPOINT_TIME <= began));
     sleep(SYNC_TIME).await;
     let recovered = recover(node, earlier.keys().map(PathBuf::as_path));
     // A log that is being cut or replaced may already lack its records after a crash.
