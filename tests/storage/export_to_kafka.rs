@@ -111,6 +111,10 @@ impl Kafka {
         };
         let errors: Vec<&str> = printed.lines().filter(is_error).collect();
         assert!(errors.is_empty(), "{errors:#?}");
+        assert!(
+            !printed.contains("DUPLICATE_BROKER_REGISTRATION"),
+            "Kafka waited for the broker's old session"
+        );
     }
 }
 

@@ -5,6 +5,7 @@ mod properties;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use admin::config_rules::KeyRules;
 use clap::Args;
 use config::{Config, keys};
 use controller::{Compatibility, MetadataExport};
@@ -56,6 +57,9 @@ pub(super) fn export(config: &Config, options: &ExportOptions) -> Result<Vec<Str
     let metadata_dir = config.metadata_log_dir();
     let cluster_id = dirs.first().map_or("", |dir| &dir.properties().cluster_id);
     let mut metadata = MetadataExport::read(&fs, &metadata_dir, cluster_id, clock::now).map_err(text)?;
+    if let Some(metadata) = &mut metadata {
+        metadata.fence_only_broker(&KeyRules { config: Arc::new(config.clone()) });
+    }
     if let Some(snapshot) = &options.snapshot {
         let of_controller =
             metadata.as_mut().ok_or("--snapshot applies only to controllers, and this node is not one")?;

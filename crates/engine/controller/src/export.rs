@@ -31,6 +31,9 @@ use security::acl::{Acl, PatternType, Permission};
 use storage::fs::Fs;
 
 use crate::adoption::{has_static_directory, named, tiered_topics};
+use crate::commands::fence_brokers;
+use crate::config_rules::ConfigRules;
+use crate::partition_change::image_with;
 use crate::raft::{LastState, METADATA_LOG_DIR, QUORUM_STATE, SnapshotFiles, SnapshotId};
 use crate::replica_evidence::is_locating_log;
 use crate::voters::{Voter, kraft_version};
@@ -208,6 +211,17 @@ impl MetadataExport {
     #[must_use]
     pub fn has_voters_in_log(&self) -> bool {
         kraft_version(&self.state.voters) > 0
+    }
+
+    /// Fences the broker of a cluster that has only one, which stops without a controlled shutdown. Kafka would otherwise refuse its
+    /// registration until the old session expires, and then interrupt the coordinators that it has begun to load.
+    pub fn fence_only_broker(&mut self, rules: &dyn ConfigRules) {
+        let image = &self.state.image;
+        let brokers: Vec<_> = image.brokers().map(|broker| (broker.id, broker.epoch)).collect();
+        if brokers.len() == 1 {
+            let records = fence_brokers::decide(image, rules, &brokers).records;
+            self.state.image = Arc::new(image_with(image, &records));
+        }
     }
 
     /// Uses the snapshot exported from another controller instead of this one's own log.

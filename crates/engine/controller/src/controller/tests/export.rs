@@ -88,6 +88,20 @@ async fn export_writes_a_full_snapshot_and_an_unused_term() {
 }
 
 #[tokio::test]
+async fn the_only_broker_is_exported_as_fenced_and_electable() {
+    let (fs, before) = stopped().await;
+    assert!(!before.broker(BrokerId(1)).unwrap().fenced);
+    let mut export = read(&fs).unwrap().unwrap();
+    export.fence_only_broker(&crate::test_rules::TestRules);
+    export.put_in_place(Path::new("/d")).unwrap();
+    let mut image = MetadataImage::new("c");
+    image.apply(&exported(&fs, export.id()).1, Offset(0)).unwrap();
+    assert!(image.broker(BrokerId(1)).unwrap().fenced);
+    let partition = &image.topic("a").unwrap().partitions[0];
+    assert_eq!((partition.leader, partition.is_electable(BrokerId(1))), (None, true));
+}
+
+#[tokio::test]
 async fn crash_during_export_leaves_a_log_for_ottla_or_kafka() {
     let (fs, image) = stopped().await;
     fs.sync_all();
