@@ -1,20 +1,21 @@
 //! A partition's environment for tests: a disk that tracks synced data, and topics that share one
 //! configuration.
 
+use std::ops::Range;
 use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 
 use metadata::PartitionImage;
-use model::{BrokerEpoch, BrokerId, Millis, Uuid};
-use storage::log::LogConfig;
-use storage::log_manager::{LogManager, LogManagerOptions, Random};
+use model::{BatchBuilder, BrokerEpoch, BrokerId, LeaderEpoch, Millis, Offset, TopicPartition, Uuid};
+use storage::log::{LogConfig, TieredConfig};
+use storage::log_manager::{LogManager, LogManagerOptions, ManagedLog, Random};
 use storage::sim_fs::SimFs;
 use timebase::Monotonic;
 
 use crate::partition::contacts::FollowerContacts;
 use crate::partition::isr_changes::IsrChanges;
 use crate::partition::unflushed_partitions::UnflushedPartitions;
-use crate::partition::{Brokers, Host, TopicConfigs};
+use crate::partition::{Brokers, Host, Partition, TopicConfigs};
 use crate::throttle::{ReplicationThrottles, TopicThrottles};
 
 pub(crate) const NOW: Millis = Millis(1_000);
@@ -93,4 +94,36 @@ pub(crate) fn host(log_manager: Arc<LogManager>, config: &LogConfig) -> Arc<Host
         lag_time_max_ms: 30_000,
         monotonic_clock: || Monotonic(0),
     })
+}
+
+/// Returns the configuration of a tiered topic without local retention.
+pub(crate) fn tiered_config() -> LogConfig {
+    let tiered = TieredConfig {
+        is_read_only: false,
+        local_retention_ms: -1,
+        local_retention_bytes: -1,
+        copy_lag_ms: 0,
+        copy_lag_bytes: 0,
+    };
+    LogConfig { tiered: Some(tiered), ..LogConfig::default() }
+}
+
+/// Starts broker 1 with two log directories on `fs`, and returns its replica of a partition that broker 2 leads.
+pub(crate) fn follower(fs: &SimFs, config: LogConfig) -> Arc<Partition> {
+    let image = PartitionImage {
+        replicas: vec![BrokerId(1), BrokerId(2)],
+        leader: Some(BrokerId(2)),
+        ..PartitionImage::default()
+    };
+    let (id, host) = (TopicPartition::new("orders", 0), host(log_manager_of(fs, &["/one", "/two"]), &config));
+    Partition::new(id, TOPIC_ID, host, Arc::new(image), Arc::new(config.into()))
+}
+
+/// Appends one batch for each offset, as a follower does.
+pub(crate) fn append(log: &ManagedLog, offsets: Range<i64>, epoch: LeaderEpoch) {
+    for offset in offsets {
+        let mut batch = BatchBuilder::new().with_base_offset(Offset(offset)).with_leader_epoch(epoch);
+        batch.push(NOW.0, None, Some(b"value"), &[]);
+        log.lock().unwrap().append_as_follower(batch.build(), NOW).unwrap();
+    }
 }

@@ -143,7 +143,9 @@ fn next(
     let (start, end) = (original.log_start_offset(), original.log_end_offset());
     // If the start lies within a batch, only an empty copy can take that.
     let has_only_deleted = offset < start || offset == start && !is_empty;
-    if has_only_deleted || !is_admitted {
+    // The original's start has gone back, as after an unclean election.
+    let lacks_start = copy.log_start_offset() > start;
+    if has_only_deleted || lacks_start || !is_admitted {
         return Ok(Next::RestartAt(start));
     }
     if let Some(epoch) = Log::latest_epoch(&copy) {

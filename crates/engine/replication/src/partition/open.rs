@@ -319,14 +319,14 @@ mod tests {
     use bytes::Bytes;
     use model::{BatchBuilder, TopicPartition};
     use storage::epoch_cache::LeaderEpochCache;
-    use storage::log::{LogConfig, TieredConfig, TieredStart};
+    use storage::log::{LogConfig, TieredStart};
     use storage::producer_state::ProducerState;
     use storage::sim_fs::SimFs;
     use storage::validate::{ValidationRules, validate};
 
     use super::*;
     use crate::partition::{FetchIsolation, LeaderOffsets, ReadRequest};
-    use crate::testing::{NOW, TOPIC_ID, host, log_manager};
+    use crate::testing::{NOW, TOPIC_ID, host, log_manager, tiered_config};
 
     fn batch(base_offset: i64) -> Bytes {
         let mut batch =
@@ -440,14 +440,7 @@ mod tests {
     #[test]
     fn a_log_that_is_opened_while_its_topic_is_being_deleted_keeps_what_is_in_remote_storage() {
         let (fs, id) = (SimFs::new(), TopicPartition::new("years", 0));
-        let tiered = TieredConfig {
-            is_read_only: false,
-            local_retention_ms: -1,
-            local_retention_bytes: -1,
-            copy_lag_ms: 0,
-            copy_lag_bytes: 0,
-        };
-        let config = LogConfig { tiered: Some(tiered), ..LogConfig::default() };
+        let config = tiered_config();
         let before = log_manager(&fs).get_or_create(&id, TOPIC_ID, config.clone(), NOW).unwrap();
         let start = TieredStart {
             local_log_start_offset: Offset(100),

@@ -213,7 +213,7 @@ impl Partition {
     }
 
     /// Restarts a follower's log at the leader's local log start offset, since earlier records are only in
-    /// remote storage. Blocks on disk I/O.
+    /// remote storage. Does nothing if the log has reached that offset. Blocks on disk I/O.
     ///
     /// # Errors
     /// The leader epoch is stale, or the disk fails.
@@ -227,6 +227,10 @@ impl Partition {
         let open = self.open_mut(&mut state)?;
         let at = start.local_log_start_offset;
         let from = open.log.lock()?.log_end_offset();
+        // A fetch that was sent before an earlier restart starts another. By then the follower may have joined the ISR.
+        if from >= at {
+            return Ok(());
+        }
         tracing::info!(partition = %self.id, offset = %at, %from, "restarting a log at the leader's local log start offset; earlier records are in remote storage");
         open.log.restart_after_remote_log(start, now).map_err(|error| failed(&open.log, error))?;
         if let Role::Follower { high_watermark, flush_requested_at, .. } = &mut open.role {
@@ -234,5 +238,38 @@ impl Partition {
             open.log.set_high_watermark(at);
         }
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use storage::epoch_cache::LeaderEpochCache;
+    use storage::producer_state::ProducerState;
+    use storage::sim_fs::SimFs;
+
+    use super::*;
+    use crate::testing::{NOW, append, follower, tiered_config};
+
+    #[test]
+    fn a_late_restart_keeps_the_records_that_the_follower_has_fetched_meanwhile() {
+        let partition = follower(&SimFs::new(), tiered_config());
+        let (log, epoch) = (partition.open_local(NOW).unwrap(), partition.lock().leader_epoch());
+        let restart_at = |offset| {
+            let start = TieredStart {
+                local_log_start_offset: Offset(offset),
+                log_start_offset: Offset(0),
+                epochs: LeaderEpochCache::default(),
+                producers: ProducerState::default(),
+            };
+            partition.restart_after_remote_log(epoch, start, NOW).unwrap();
+            let log = log.lock().unwrap();
+            log.log_start_offset().0..log.log_end_offset().0
+        };
+        assert_eq!(restart_at(100), 100..100);
+        append(&log, 100..110, LeaderEpoch(0));
+        for offset in [100, 105, 110] {
+            assert_eq!(restart_at(offset), 100..110);
+        }
+        assert_eq!(restart_at(111), 111..111);
     }
 }

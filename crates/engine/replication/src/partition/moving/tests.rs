@@ -1,35 +1,17 @@
-use metadata::PartitionImage;
-use model::{
-    BatchBuilder, BrokerId, EndTxnMarker, LeaderEpoch, ProducerEpoch, ProducerId, TopicPartition,
-    TransactionMarker,
-};
+use model::{BatchBuilder, EndTxnMarker, LeaderEpoch, ProducerEpoch, ProducerId, TransactionMarker};
 use storage::epoch_cache::LeaderEpochCache;
-use storage::log::{LogConfig, TieredConfig, TieredStart};
+use storage::log::{LogConfig, TieredStart};
 use storage::producer_state::ProducerState;
 use storage::sim_fs::SimFs;
 
 use super::*;
-use crate::testing::{NOW, TOPIC_ID, host, log_manager_of};
+use crate::testing::{NOW, append, follower, tiered_config};
 
 const PRODUCER: (ProducerId, ProducerEpoch) = (ProducerId(7), ProducerEpoch(0));
 
-/// Starts a broker with two log directories on `fs`, and returns its replica of a tiered topic.
-fn tiered_follower(fs: &SimFs) -> Arc<Partition> {
-    let tiered = TieredConfig {
-        is_read_only: false,
-        local_retention_ms: -1,
-        local_retention_bytes: -1,
-        copy_lag_ms: 0,
-        copy_lag_bytes: 0,
-    };
-    let config = LogConfig { tiered: Some(tiered), ..LogConfig::default() };
-    let image = PartitionImage {
-        replicas: vec![BrokerId(1), BrokerId(2)],
-        leader: Some(BrokerId(2)),
-        ..PartitionImage::default()
-    };
-    let (id, host) = (TopicPartition::new("orders", 0), host(log_manager_of(fs, &["/one", "/two"]), &config));
-    Partition::new(id, TOPIC_ID, host, Arc::new(image), Arc::new(config.into()))
+fn begin_move(partition: &Partition) {
+    let logs = &partition.host.log_manager;
+    assert!(logs.dirs().iter().any(|dir| logs.begin_move(partition.id(), dir).unwrap()));
 }
 
 /// Writes a transaction whose record at offset 0 is only in remote storage, and whose abort marker at 1 is local.
@@ -57,21 +39,40 @@ fn abort_remote_transaction(log: &ManagedLog) {
 fn a_moved_log_keeps_aborted_transactions_that_began_in_remote_storage() {
     for rounds_before_crash in [None, Some(0), Some(1), Some(2), Some(3)] {
         let fs = SimFs::new();
-        let mut partition = tiered_follower(&fs);
+        let mut partition = follower(&fs, tiered_config());
         abort_remote_transaction(&partition.open_local(NOW).unwrap());
-        let logs = &partition.host.log_manager;
-        assert!(logs.dirs().iter().any(|dir| logs.begin_move(partition.id(), dir).unwrap()));
+        begin_move(&partition);
         if let Some(rounds) = rounds_before_crash {
             for _ in 0..rounds {
                 partition.copy_some(1, NOW).unwrap();
             }
             drop(partition);
-            partition = tiered_follower(&fs);
+            partition = follower(&fs, tiered_config());
         }
         assert!((0..50).any(|_| partition.finish_move(1, NOW).unwrap()));
 
         let (aborted, _) = partition.local_aborted_transactions(Offset(0), Offset(1)).unwrap();
         let aborted: Vec<_> = aborted.iter().map(|it| (it.first_offset, it.last_offset)).collect();
         assert_eq!(aborted, [(Offset(0), Offset(1))], "crash after {rounds_before_crash:?} rounds");
+    }
+}
+
+#[test]
+fn a_moved_log_keeps_the_records_below_its_start_before_an_unclean_election() {
+    for config in [LogConfig::default(), tiered_config()] {
+        let partition = follower(&SimFs::new(), config);
+        let log = partition.open_local(NOW).unwrap();
+        log.restart_at(Offset(30), NOW).unwrap();
+        append(&log, 30..35, LeaderEpoch(0));
+        begin_move(&partition);
+        assert!((0..50).any(|_| partition.copy_some(1, NOW).unwrap().is_complete));
+
+        assert_eq!(log.truncate_to(Offset(15)).unwrap(), Offset(15));
+        append(&log, 15..40, LeaderEpoch(1));
+        assert!((0..50).any(|_| partition.finish_move(1, NOW).unwrap()));
+
+        let moved = partition.open_local(NOW).unwrap();
+        let moved = moved.lock().unwrap();
+        assert_eq!(moved.log_start_offset()..moved.log_end_offset(), Offset(15)..Offset(40));
     }
 }
