@@ -71,6 +71,8 @@ pub(crate) struct Appended {
     /// Changes whenever the log is cut, or a fault changes the disk's speed.
     pub(crate) since: Duration,
     pub(crate) end: Offset,
+    /// When a batch was last written after an offset gap, as a follower does that copies a compacted log.
+    pub(crate) last_gap: Option<Duration>,
     /// The segment with the last batch, and the position after it.
     place: (PathBuf, u64),
 }
@@ -226,7 +228,12 @@ impl Disk {
         // A repair writes old batches.
         if known.is_none_or(|known| known.end < last.next_offset()) {
             let since = known.map_or_else(elapsed, |known| known.since);
-            appends.insert(dir.to_owned(), Appended { since, end: last.next_offset(), place });
+            let mut end = known.map(|known| known.end);
+            let has_gap = batches.iter().any(|(header, _)| {
+                end.replace(header.next_offset()).is_some_and(|end| end < header.base_offset)
+            });
+            let last_gap = if has_gap { Some(elapsed()) } else { known.and_then(|known| known.last_gap) };
+            appends.insert(dir.to_owned(), Appended { since, end: last.next_offset(), last_gap, place });
         }
     }
 

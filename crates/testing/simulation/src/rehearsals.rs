@@ -25,6 +25,9 @@ use crate::{alarms, availability, history};
 
 /// Time in which a healthy node syncs a batch.
 const SYNC_TIME: Duration = Duration::from_millis(250);
+/// The same while it copies a compacted log. Batches after an offset gap are durable, and reported so, only after a checkpoint, which
+/// queues behind those of the cleaner and of other logs. The slowest healthy disk took up to 512 ms.
+const GAP_SYNC_TIME: Duration = Duration::from_secs(1);
 /// Time in which a healthy node completes a change to a log.
 const CHANGE_TIME: Duration = Duration::from_millis(400);
 /// Topics that are written with `acks=1`, which promises no fsync.
@@ -51,12 +54,13 @@ pub(crate) async fn run(nodes: &[Node], is_frequent: bool) {
     tokio::join!(join_all(nodes.iter().filter(|_| is_frequent).map(repeat)), after_truncations);
 }
 
-/// Checks that a power cut would keep the batches that were appended at least [`SYNC_TIME`] ago.
+/// Checks that a power cut would keep the batches that were appended at least [`SYNC_TIME`] or [`GAP_SYNC_TIME`] ago.
 async fn check_appends(node: &Node) {
     let began = elapsed();
     let mut earlier = node.disk.borrow().appends();
     earlier.retain(|dir, _| !WITH_ACKS_1.iter().any(|topic| dir.to_string_lossy().contains(topic)));
-    sleep(SYNC_TIME).await;
+    let has_new_gap = earlier.values().filter_map(|it| it.last_gap).any(|at| began < at + GAP_SYNC_TIME);
+    sleep(if has_new_gap { GAP_SYNC_TIME } else { SYNC_TIME }).await;
     let recovered = recover(node, earlier.keys().map(PathBuf::as_path));
     // A log that is being cut or replaced may already lack its records after a crash.
     sleep(CHANGE_TIME).await;
