@@ -18,6 +18,8 @@ pub(crate) fn arguments(home: &Path, sources: &Path, cache: &Path) -> Vec<String
     let jars = format!("{}/lib/*", home.display());
     let classes = CLASSES.get_or_init(|| compiled(&jars, sources, cache));
     let mut arguments = SHORT_LIVED_JVM_OPTIONS.map(str::to_owned).to_vec();
+    // Log4j would print errors to stdout without a line break, which hides the next line of the program.
+    arguments.push("-Dorg.apache.logging.log4j.level=OFF".to_owned());
     // `kafka/setup.sh` creates this archive. A JVM that cannot use it ignores it.
     arguments.push(format!("-XX:SharedArchiveFile={}/config/tools.jsa", home.display()));
     arguments.extend(["-Xshare:auto", "-Xlog:cds=off", "-Xlog:class+path=off", "-cp"].map(str::to_owned));

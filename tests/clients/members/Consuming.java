@@ -36,8 +36,6 @@ public class Consuming {
     private static Admin admin;
 
     public static void main(String[] arguments) throws Exception {
-        // The client's errors are expected, and would go to standard output.
-        System.setProperty("org.apache.logging.log4j.level", "OFF");
         bootstrap = arguments[0];
         prefix = arguments[1];
         admin = Admin.create(Map.<String, Object>of("bootstrap.servers", bootstrap));

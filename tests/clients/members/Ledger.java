@@ -15,7 +15,6 @@ public class Ledger {
     private static volatile boolean isEnough = false;
 
     public static void main(String[] arguments) throws Exception {
-        System.setProperty("org.apache.logging.log4j.level", "OFF");
         Properties settings = new Properties();
         settings.put("bootstrap.servers", arguments[0]);
         settings.put("linger.ms", "5");

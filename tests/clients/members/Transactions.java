@@ -45,7 +45,6 @@ public class Transactions {
     private static final Set<String> SEEN_OUTPUT = ConcurrentHashMap.newKeySet();
 
     public static void main(String[] arguments) throws Exception {
-        System.setProperty("org.apache.logging.log4j.level", "OFF");
         bootstrap = arguments[0];
         input = arguments[1];
         side = arguments[2];
