@@ -35,6 +35,8 @@ pub(super) async fn prepare(world: Rc<World>) -> Workload {
             }
             pause(500..=8_000).await;
         }
+        // The last fault may have emptied a controller's disk. Until that node is back, its former self still looks like a live voter.
+        pause(10_000..=10_000).await;
         let complete = async || match add_observers(&world, &world.client().cluster()).await {
             Ok(0) => Ok(()),
             other => Err(format!("controllers without a vote: {other:?}")),
