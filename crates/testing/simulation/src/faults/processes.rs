@@ -1,24 +1,20 @@
 //! Kills, stops, pauses and power cuts.
 
-use std::collections::BTreeSet;
-use std::path::Path;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use model::Offset;
-use storage::fs::Fs as _;
 use tokio::time::{sleep, timeout};
 use tracing::info;
 use virtual_os::{Link, elapsed};
 
 use super::disks::Loss;
 use crate::convergence::elect_missing_leaders;
-use crate::disk::{Disk, Operation, log_of_segment};
+use crate::disk::Operation;
 use crate::focus::Focus;
 use crate::nodes::Node;
 use crate::random::{one_in, pause, pick, shuffled};
 use crate::world::{World, eventually};
-use crate::{alarms, convergence, history, rehearsals, restore};
+use crate::{alarms, convergence, history, restore};
 
 /// Time in which a node must have exited after SIGTERM.
 const STOP_TIME_MAX: Duration = Duration::from_secs(120);
@@ -155,7 +151,6 @@ async fn return_with_copies(world: &World, nodes: &[&Node], duration: Duration) 
     for (index, node) in nodes.iter().enumerate() {
         if copies.contains(&index) {
             alarms::expect(node.machine, alarms::Cause::Copied);
-            undo_unsynced_rolls(node);
             node.disk.replace_with(|disk| disk.copy());
         }
         node.start();
@@ -171,24 +166,6 @@ async fn return_with_copies(world: &World, nodes: &[&Node], duration: Duration) 
     // A broker with its own disk would show the others that this is the original cluster.
     if nodes[..copies.start].iter().all(|node| !world.plan.brokers.contains(&node.id)) {
         restore::confirm(world).await;
-    }
-}
-
-/// Removes the segments that begin after the end that the node's own recovery finds, as if the power had failed just before their roll.
-///
-/// For example, a log rolls at 224, and the power cut keeps the new file but loses the unacknowledged offsets 213 to 223. A copy cannot
-/// tell that from a loss of acknowledged records, so it would report damage and wait for an operator.
-fn undo_unsynced_rolls(node: &Node) {
-    let paths = node.disk.borrow().paths();
-    let logs: BTreeSet<_> = paths.iter().filter_map(|path| log_of_segment(path)).collect();
-    let ends = rehearsals::recover(node, logs.into_iter(), Disk::after_kill);
-    let is_after_end = |path: &Path| {
-        let end = ends.get(path.parent()?)?.as_ref().ok()?;
-        Some(Offset(path.file_stem()?.to_str()?.parse().ok()?) > *end)
-    };
-    for path in paths.iter().filter(|path| is_after_end(path) == Some(true)) {
-        info!("the copy of node {} lacks {}", node.id, path.display());
-        node.disk.borrow().fs.remove_file(path).unwrap();
     }
 }
 
