@@ -1,6 +1,9 @@
-//! While a broker is down, the console promptly shows what the others know and reports what is missing.
+//! The console of a cluster in which a broker is down or lags.
 
 use std::net::{Ipv4Addr, SocketAddr};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::thread;
+use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
 use tests::cluster::Cluster;
@@ -10,14 +13,41 @@ use tests::wait;
 use super::http::Console;
 use super::{PAGES, PAGES_OF_TOPIC, moves};
 
-#[test]
-fn pages_load_and_report_missing_data_while_a_broker_is_down() {
+/// Starts three nodes, and returns the console of the first.
+fn start() -> (Cluster, Console) {
     let port = free_ports(1);
     // Each node has a loopback address of its own.
     let listener = format!("ottla.console.listener=127.0.0.{{id}}:{port}");
-    let mut cluster =
-        Cluster::start(3, &[&listener, "default.replication.factor=3", "min.insync.replicas=2"]);
-    let console = Console::at(SocketAddr::from((Ipv4Addr::LOCALHOST, port)));
+    let cluster = Cluster::start(3, &[&listener, "default.replication.factor=3", "min.insync.replicas=2"]);
+    (cluster, Console::at(SocketAddr::from((Ipv4Addr::LOCALHOST, port))))
+}
+
+#[test]
+#[expect(
+    clippy::disallowed_methods,
+    reason = "on a slow machine, the console may give up before the broker resumes"
+)]
+fn creating_a_topic_waits_for_a_leader_that_lags() {
+    const CONSOLE_WAIT_MAX: Duration = Duration::from_secs(3);
+    let (cluster, console) = start();
+    let lagging = if cluster.active_controller() == 2 { 3 } else { 2 };
+    let (began, is_resumed) = (Instant::now(), AtomicBool::new(false));
+    cluster.signal(lagging, "STOP");
+    thread::scope(|scope| {
+        let creating = scope.spawn(|| {
+            console.post("/topics", &json!({ "name": "orders", "partitions": 3 }));
+            is_resumed.load(Ordering::SeqCst) || began.elapsed() >= CONSOLE_WAIT_MAX
+        });
+        thread::sleep(Duration::from_millis(500));
+        is_resumed.store(true, Ordering::SeqCst);
+        cluster.signal(lagging, "CONT");
+        assert!(creating.join().unwrap(), "the console responded before broker {lagging} knew the topic");
+    });
+}
+
+#[test]
+fn pages_load_and_report_missing_data_while_a_broker_is_down() {
+    let (mut cluster, console) = start();
     wait::until("a voter of the static quorum cannot be decommissioned", || {
         console.post("/brokers/3/decommission/preview", &json!({}))["obstacle"]
             .to_string()

@@ -1,11 +1,15 @@
 //! Creates a topic, with the cluster's default replication factor and, unless one is given, its default
 //! partition count.
 
+use client::admin::offsets::{self, OffsetSpec, Wanted};
 use client::admin::topics::{NewTopic, create_request};
+use client::{ClientError, Cluster};
 use serde::Deserialize;
 use serde_json::json;
+use tokio::time::timeout;
 
 use crate::answer::{Failure, Page, refused};
+use crate::ask::BROKER_TIMEOUT;
 use crate::missing::Missing;
 use crate::user::User;
 
@@ -23,6 +27,8 @@ pub(crate) async fn create(user: &User, form: &CreateTopicForm) -> Result<Page, 
     let response = user.controllers.send_any(&create_request(&[topic], TIMEOUT_MS)).await?;
     let created = response.topics.into_iter().next().unwrap_or_default();
     refused(created.error_code, created.error_message.as_deref(), &form.name)?;
+    // The topic exists even if a broker is down, or the user may not describe it.
+    drop(timeout(BROKER_TIMEOUT, await_leaders(&user.cluster, &form.name)).await);
     let body = json!({ "name": form.name, "partitions": created.num_partitions, "replicas": created.replication_factor });
     let command = user.ottla_command("topic create");
     let command = match form.partitions {
@@ -30,4 +36,13 @@ pub(crate) async fn create(user: &User, form: &CreateTopicForm) -> Result<Page, 
         None => command,
     };
     Ok(Page::new(body, command.argument(&form.name), Missing::default()))
+}
+
+/// Waits until the leaders serve a new topic. They learn of it after the controller has responded, so the next page could find no such topic.
+async fn await_leaders(cluster: &Cluster, name: &str) -> Result<(), ClientError> {
+    cluster.forget_topic(name);
+    let topic = cluster.await_topic(name).await?;
+    let ends: Vec<_> =
+        topic.partitions.iter().map(|it| Wanted::new(name, it.index, OffsetSpec::Latest)).collect();
+    offsets::list(cluster, &ends, false).await.map(drop)
 }
