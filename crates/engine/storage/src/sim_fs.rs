@@ -114,6 +114,11 @@ impl SimFs {
         self.fail(Operation::Sync, after, errno);
     }
 
+    /// Makes the `after`th positioned read from now fail, or none. Returns what was left of the previous count, unless its read has failed.
+    pub fn fail_read(&self, after: Option<u64>) -> Option<u64> {
+        std::mem::replace(&mut self.disk.lock().reads_until_failure, after)
+    }
+
     fn fail(&self, on: Operation, after: u64, errno: Errno) {
         self.disk.lock().faults.push(Fault { on, after, errno });
     }
@@ -318,6 +323,9 @@ impl SimFile {
     fn read(&self, buffer: &mut [u8], at: u64) -> io::Result<usize> {
         let mut disk = self.fs.disk.lock();
         disk.counts.reads += 1;
+        if let Some(left) = disk.reads_until_failure.take() {
+            disk.reads_until_failure = Some(left.checked_sub(1).ok_or(Errno::IO)?);
+        }
         let contents = disk.file(self.node)?.contents();
         let rest = usize::try_from(at).ok().and_then(|at| contents.get(at..)).unwrap_or_default();
         let read = rest.len().min(buffer.len());

@@ -11,7 +11,10 @@
 //! ```
 
 mod filler;
+#[cfg(test)]
+mod tests;
 
+use std::io;
 use std::ops::{ControlFlow, Range};
 
 use model::batch::check_crc;
@@ -35,7 +38,7 @@ impl ConsumerView {
     /// Calls `locate` until its result has a record for the consumer, or the end is reached.
     ///
     /// # Errors
-    /// The error of `locate`, or the skipped batches are damaged.
+    /// The error of `locate`, or the skipped batches are damaged or cannot be read.
     #[inline]
     pub fn locate(
         self,
@@ -45,8 +48,7 @@ impl ConsumerView {
         let (from, mut skipped) = (request.offset, 0);
         let mut read = locate(request)?;
         while read.may_have_sparse_batches()
-            && let Some((count, last)) =
-                read.slice.as_ref().and_then(|it| without_records(it, request.offset))
+            && let Some((count, last)) = read.scan(|slice| without_records(slice, request.offset))?
         {
             // A damaged header could make the consumer skip records.
             read.old_read.iter_mut().for_each(|old| old.is_critical = true);
@@ -81,13 +83,28 @@ impl ConsumerView {
 
     /// Returns what to send in place of the slice of a verified read, or `None` if the slice needs no change. Records after the
     /// first `runs_max` runs of adjacent batches are left for the next read.
-    #[must_use]
-    pub fn parts(self, read: &PartitionRead, runs_max: usize) -> Option<Vec<LogSlice>> {
-        let slice = read.slice.as_ref().filter(|_| read.has_sparse_batches)?;
+    ///
+    /// # Errors
+    /// The disk fails.
+    #[inline]
+    pub fn parts(
+        self,
+        read: &PartitionRead,
+        runs_max: usize,
+    ) -> Result<Option<Vec<LogSlice>>, PartitionError> {
+        if read.has_sparse_batches { read.scan(|slice| self.split(read, slice, runs_max)) } else { Ok(None) }
+    }
+
+    fn split(
+        self,
+        read: &PartitionRead,
+        slice: &LogSlice,
+        runs_max: usize,
+    ) -> io::Result<Option<Vec<LogSlice>>> {
         let (mut runs, mut last) = (Vec::<Range<usize>>::new(), None);
         // The first run may have only records before the fetch offset.
         let runs_max = runs_max.max(2);
-        let visited = slice.visit_headers(|position, header| {
+        slice.visit_headers(|position, header| {
             let (end, is_full) = (position + header.size(), runs.len() == runs_max);
             match runs.last_mut() {
                 _ if is_empty(header) => return ControlFlow::Continue(()),
@@ -97,19 +114,17 @@ impl ConsumerView {
             }
             last = Some(*header);
             ControlFlow::Continue(())
-        });
-        // The client reports a batch that cannot be parsed.
-        visited.ok()?;
-        let (last, last_run) = (last?, runs.last_mut()?);
+        })?;
+        let (Some(last), Some(last_run)) = (last, runs.last_mut()) else { return Ok(None) };
         let is_at_end = [read.last_stable_offset, read.high_watermark].contains(&last.next_offset());
         let mut ending = None;
         if self.filler == Filler::Marker && is_at_end && last.is_sparse() {
             let start = last_run.end - last.size();
-            ending = end_with_marker(&last, &slice.part(start..last_run.end));
+            ending = end_with_marker(&last, &slice.part(start..last_run.end))?;
             last_run.end = if ending.is_some() { start } else { last_run.end };
         }
         let runs = runs.into_iter().filter(|run| !run.is_empty()).map(|run| slice.part(run));
-        Some(runs.chain(ending.into_iter().flatten()).collect())
+        Ok(Some(runs.chain(ending.into_iter().flatten()).collect()))
     }
 }
 
@@ -120,9 +135,9 @@ impl PartitionRead {
 }
 
 /// If `slice` has no record at or after `from`, returns the number of its batches and the last one's header.
-fn without_records(slice: &LogSlice, from: Offset) -> Option<(usize, BatchHeader)> {
+fn without_records(slice: &LogSlice, from: Offset) -> io::Result<Option<(usize, BatchHeader)>> {
     let (mut found, mut count, mut partly_read) = (None, 0, None);
-    let visited = slice.visit_headers(|position, header| {
+    slice.visit_headers(|position, header| {
         count += 1;
         found = Some((count, *header));
         if is_empty(header) {
@@ -134,40 +149,39 @@ fn without_records(slice: &LogSlice, from: Offset) -> Option<(usize, BatchHeader
             found = None;
             ControlFlow::Break(())
         }
-    });
-    let found = visited.ok().and(found)?;
-    let Some(first) = partly_read else { return Some(found) };
-    let (_, last_delta) = load(&first, slice)?;
-    (i64::from(last_delta) < from.0 - first.base_offset.0).then_some(found)
+    })?;
+    let (Some(_), Some(first)) = (found, partly_read) else { return Ok(found) };
+    let Some((_, last_delta)) = load(&first, slice)? else { return Ok(None) };
+    Ok(found.filter(|_| i64::from(last_delta) < from.0 - first.base_offset.0))
 }
 
 /// If `batch` has lost its last record, returns its header shortened to the remaining ones, those records, and a marker.
 ///
 /// For example, `[5-9: 5, 7]` becomes `[5-7: 5, 7] [9: marker]`. With the original, librdkafka would report position 8 but fetch from 10,
 /// and so never get a filler.
-fn end_with_marker(header: &BatchHeader, batch: &LogSlice) -> Option<[LogSlice; 3]> {
-    let (mut bytes, last_offset_delta) = load(header, batch)?;
-    if last_offset_delta >= header.last_offset_delta {
-        return None;
-    }
+fn end_with_marker(header: &BatchHeader, batch: &LogSlice) -> io::Result<Option<[LogSlice; 3]>> {
+    let shorter = load(header, batch)?.filter(|(_, last_delta)| *last_delta < header.last_offset_delta);
+    let Some((mut bytes, last_offset_delta)) = shorter else { return Ok(None) };
     let mut shortened = BatchHeader { last_offset_delta, ..*header };
     shortened.write_with_crc(&mut bytes);
-    Some([
+    Ok(Some([
         LogSlice::of_bytes(shortened.encode().to_vec().into()),
         batch.part(BATCH_HEADER_LEN..batch.len()),
         LogSlice::of_bytes(Filler::Marker.batch(shortened.next_offset(), header)),
-    ])
+    ]))
 }
 
 /// Returns the first batch of `slice` and the offset delta of its last record, or `None` if it is damaged.
-fn load(header: &BatchHeader, slice: &LogSlice) -> Option<(Vec<u8>, i32)> {
+fn load(header: &BatchHeader, slice: &LogSlice) -> io::Result<Option<(Vec<u8>, i32)>> {
     let mut batch = Vec::new();
-    slice.part(0..header.size()).read_to(&mut batch).ok()?;
-    check_crc(&batch).ok()?;
+    slice.part(0..header.size()).read_to(&mut batch)?;
+    if check_crc(&batch).is_err() {
+        return Ok(None);
+    }
     let last_delta = with_records(header, &batch, |mut records| {
         records.try_fold(0, |_, record| record.map(|it| it.offset_delta)).map_err(|error| error.to_string())
     });
-    Some((batch, last_delta.ok()?))
+    Ok(last_delta.ok().map(|last_delta| (batch, last_delta)))
 }
 
 /// Checks the size too, so that a damaged count does not hide records.

@@ -3,11 +3,13 @@
 //! A read has two steps. *Locating* the records is cheap and can be repeated or abandoned. [`PartitionRead::verify`] may read
 //! all their bytes, and is for records that will be used. The `read` functions do both.
 
+use std::io;
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
 use model::{BrokerId, LeaderEpoch, Millis, Offset};
-use storage::log::{Log, LogSlice};
+use storage::log::{Log, LogSlice, StorageError};
 use storage::scrub::check_read;
 use storage::{AbortedTxn, Extent, ManagedLog, ReadBounds};
 
@@ -84,7 +86,7 @@ pub struct PartitionRead {
     pub is_in_sync: bool,
     /// See `LogRead::has_sparse_batches`.
     pub(super) has_sparse_batches: bool,
-    /// Set until [`Self::verify`] has succeeded, unless the slice is among the log's latest batches.
+    /// Set unless the slice is among the log's latest batches.
     pub(super) old_read: Option<Box<OldRead>>,
 }
 
@@ -98,6 +100,8 @@ pub(super) struct OldRead {
     pub(super) is_unverified: bool,
     /// Whether the reader needs them verified in any case.
     pub(super) is_critical: bool,
+    /// Whether [`PartitionRead::verify`] has succeeded.
+    is_ready: bool,
 }
 
 /// A snapshot of a partition's offsets.
@@ -178,14 +182,37 @@ impl PartitionRead {
     /// The batches are damaged, or the disk fails.
     #[inline]
     pub fn verify(&mut self) -> Result<(), PartitionError> {
-        let (Some(old), Some(slice)) = (&self.old_read, &self.slice) else { return Ok(()) };
+        let old = self.old_read.as_mut().filter(|old| !old.is_ready);
+        let (Some(old), Some(slice)) = (old, &self.slice) else { return Ok(()) };
         if old.is_unverified || old.is_critical {
             self.has_sparse_batches =
                 check_read(&old.log, slice, &old.extent).map_err(|error| failed(&old.log, error))?;
         }
         old.log.note_old_read(old.offset, slice.len());
-        self.old_read = None;
+        old.is_ready = true;
         Ok(())
+    }
+
+    /// Runs `scan` on the slice. Returns `None` if there is no slice, or if a batch cannot be parsed, which the client reports.
+    ///
+    /// # Errors
+    /// The disk fails. The slice must not be sent without the scan, because the next read of it may succeed.
+    pub fn scan<T>(
+        &self,
+        scan: impl FnOnce(&LogSlice) -> io::Result<Option<T>>,
+    ) -> Result<Option<T>, PartitionError> {
+        let source = match self.slice.as_ref().map_or(Ok(None), scan) {
+            Ok(found) => return Ok(found),
+            Err(error) => error,
+        };
+        if matches!(source.kind(), io::ErrorKind::InvalidData | io::ErrorKind::UnexpectedEof) {
+            return Ok(None);
+        }
+        let Some(OldRead { log, .. }) = self.old_read.as_deref() else {
+            return Err(PartitionError::Storage(StorageError::Io { path: PathBuf::new(), source }));
+        };
+        let path = log.dir().path().join(log.partition().to_string());
+        Err(failed(log, StorageError::Io { path, source }))
     }
 
     fn verified(mut self) -> Result<Self, PartitionError> {
@@ -338,6 +365,7 @@ impl Partition {
                     is_unverified: open.log.is_unverified(extent.offsets()),
                     // Coordinators and replicas build on what they read.
                     is_critical: request.isolation == FetchIsolation::LogEnd,
+                    is_ready: false,
                     extent,
                 }));
             }

@@ -33,6 +33,8 @@ pub(super) struct SimDisk {
     /// A file's sync has failed. As on Linux, the next sync of the file system reports that too.
     pub(super) has_unreported_error: bool,
     pub(super) is_cold: bool,
+    /// The number of reads until one fails.
+    pub(super) reads_until_failure: Option<u64>,
     /// Number of calls to `File::view`.
     pub(super) views: u64,
     pub(super) has_large_pages: bool,
@@ -100,6 +102,7 @@ impl SimDisk {
             file_system_sync_min: None,
             has_unreported_error: false,
             is_cold: false,
+            reads_until_failure: None,
             views: 0,
             has_large_pages: true,
             fixed_below: 0,

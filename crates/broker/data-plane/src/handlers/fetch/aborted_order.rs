@@ -4,6 +4,7 @@
 //! a response begins with B's record 96. With the order A, B, it would deliver that aborted record.
 
 use std::collections::{HashMap, VecDeque};
+use std::io;
 use std::ops::ControlFlow;
 
 use storage::{AbortedTxn, LogSlice};
@@ -12,20 +13,20 @@ use storage::{AbortedTxn, LogSlice};
 pub(super) const VERSION: i16 = 11;
 
 /// Returns the transactions that have a record or marker in `slice`, in the order in which they appear. Each producer's entries in
-/// `aborted` must be in offset order. Returns `None` if the slice cannot be read.
-pub(super) fn by_appearance(aborted: &[AbortedTxn], slice: &LogSlice) -> Option<Vec<AbortedTxn>> {
+/// `aborted` must be in offset order.
+pub(super) fn by_appearance(aborted: &[AbortedTxn], slice: &LogSlice) -> io::Result<Vec<AbortedTxn>> {
     let mut by_producer: HashMap<_, VecDeque<AbortedTxn>> = HashMap::new();
     aborted.iter().for_each(|it| by_producer.entry(it.producer_id).or_default().push_back(*it));
     let mut ordered = Vec::with_capacity(aborted.len());
-    let visited = slice.visit_headers(|_, header| {
+    slice.visit_headers(|_, header| {
         if let Some(pending) = by_producer.get_mut(&header.producer_id).filter(|_| header.records_count > 0) {
             while let Some(begun) = pending.pop_front_if(|it| it.first_offset <= header.last_offset()) {
                 ordered.extend((header.base_offset <= begun.last_offset).then_some(begun));
             }
         }
         if ordered.len() < aborted.len() { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
-    });
-    visited.ok().map(|()| ordered)
+    })?;
+    Ok(ordered)
 }
 
 #[test]

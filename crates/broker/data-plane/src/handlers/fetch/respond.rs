@@ -13,7 +13,8 @@ use node::clock;
 use node::responses::endpoints;
 use protocol::messages::fetch::{FetchResponse, FetchableTopicResponse, NodeEndpoint, PartitionData};
 use protocol::{UnknownTags, tags};
-use replication::{ConsumerView, Throttled};
+use replication::{ConsumerView, PartitionError, PartitionRead, Throttled};
+use storage::LogSlice;
 use storage::fs::serving::try_nonblocking;
 
 use super::read::ReadOutcome;
@@ -212,21 +213,30 @@ impl PartitionResult {
         if read.slice.is_none() || self.parts.is_some() {
             return Some(());
         }
-        if let Err(error) = try_nonblocking(|| read.verify())? {
-            self.found = ReadOutcome::failed(error.error_code());
-            return Some(());
+        match try_nonblocking(|| prepare(read, view, version, parts_max))? {
+            Ok(parts) => self.parts = parts,
+            Err(error) => self.found = ReadOutcome::failed(error.error_code()),
         }
-        let aborted = &mut read.aborted_transactions;
-        if version == aborted_order::VERSION
-            && aborted.len() > 1
-            && let Some(ordered) =
-                try_nonblocking(|| aborted_order::by_appearance(aborted, read.slice.as_ref()?))?
-        {
-            *aborted = ordered;
-        }
-        self.parts = try_nonblocking(|| view?.parts(read, parts_max))?;
         Some(())
     }
+}
+
+/// Verifies the records, orders their aborted transactions, and returns [`ConsumerView::parts`]. It can be repeated after an error.
+fn prepare(
+    read: &mut PartitionRead,
+    view: Option<ConsumerView>,
+    version: i16,
+    parts_max: usize,
+) -> Result<Option<Vec<LogSlice>>, PartitionError> {
+    read.verify()?;
+    let aborted = &read.aborted_transactions;
+    if version == aborted_order::VERSION
+        && aborted.len() > 1
+        && let Some(ordered) = read.scan(|slice| aborted_order::by_appearance(aborted, slice).map(Some))?
+    {
+        read.aborted_transactions = ordered;
+    }
+    view.map_or(Ok(None), |view| view.parts(read, parts_max))
 }
 
 /// Adds a partition to the response, reusing the last topic entry if it matches, as it usually does.
