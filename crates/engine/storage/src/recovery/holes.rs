@@ -1,8 +1,10 @@
-//! Fills the holes of a copied log from its flush journal.
+//! Resolves the holes between the segments of a copied log.
 //!
 //! For example, a volume snapshot is taken just after a roll at offset 100. The sealed segment has reached the disk only up to 90, and the
 //! journal has the acknowledged records from there on. After a power cut, the log would end at 90, and the journal would extend it. But a copy
-//! keeps its later segments, because they may be newer than its journal.
+//! keeps its later segments, because they may be newer than its journal. So the journal fills the hole instead.
+//!
+//! If 90 to 99 were not acknowledged yet, the journal lacks them too. The log then ends at 90, unless the copy has a later record.
 
 use std::io::IoSlice;
 
@@ -10,6 +12,7 @@ use model::batch::{Batches, check_crc};
 use model::{LeaderEpoch, Offset};
 
 use super::Recovery;
+use super::quarantine::first_batch;
 use crate::error::StorageError;
 use crate::journal::JournaledTail;
 use crate::segment::Segment;
@@ -24,11 +27,11 @@ pub(super) struct Hole {
 }
 
 impl Recovery<'_> {
-    /// Appends the journaled batches that continue `segment` into its `hole`. Returns whether there were any.
+    /// Appends the journaled batches that continue `segment` into its `hole`, which shrinks. Returns whether there were any.
     pub(super) fn fill_from_journal(
         &self,
         segment: &mut Segment,
-        mut hole: Hole,
+        hole: &mut Hole,
     ) -> Result<bool, StorageError> {
         let (file, path, first_offset) = (segment.file()?, segment.path(), hole.from);
         let failed = |error| StorageError::io(&path, error);
@@ -57,6 +60,27 @@ impl Recovery<'_> {
         file.set_len(hole.position).map_err(failed)?;
         segment.size = hole.position;
         tracing::info!(path = %path.display(), from = %first_offset, to = %hole.from, "completed a segment from the flush journal");
+        Ok(true)
+    }
+
+    /// Returns whether a `hole` that would count as damage is merely the end of the log: the `later` segments are empty, and neither
+    /// the checkpoints nor the journal know of a record in it or after it. A copy from just before the roll would be the same.
+    pub(super) fn is_end_of_log(&self, hole: &Hole, later: &[Segment]) -> Result<bool, StorageError> {
+        let mut journaled =
+            self.journaled.iter().flat_map(|tail| Batches::new(&tail.batches).map_while(Result::ok));
+        if !(self.plan.checkpointed_end..hole.to).contains(&hole.from)
+            || self.plan.limits.allows_hole_before(hole.to)
+            || journaled.any(|(header, _)| header.next_offset() > hole.from)
+        {
+            return Ok(false);
+        }
+        for segment in later {
+            if first_batch(&*segment.file()?, &segment.path(), (0, segment.size), segment.base_offset)?
+                .is_some()
+            {
+                return Ok(false);
+            }
+        }
         Ok(true)
     }
 }

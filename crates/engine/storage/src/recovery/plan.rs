@@ -84,6 +84,8 @@ pub(super) struct Plan {
     pub(super) needs_first_segment: bool,
     /// The files were copied at different times. A segment can then be incomplete, or overlap the next.
     pub(super) has_mixed_ages: bool,
+    /// The highest offset in the checkpoints, or the maximum if they do not know the log.
+    pub(super) checkpointed_end: Offset,
     /// The flush journal will extend the log, so it is kept even if it ends before its start.
     pub(super) awaits_journal: bool,
     pub(super) summary: Option<Summary>,
@@ -124,6 +126,10 @@ impl Plan {
                 && !accepts_new_gaps
                 && Some(durable_below) <= log_start_offset,
             has_mixed_ages: is_copy,
+            checkpointed_end: facts
+                .recovery_point
+                .unwrap_or(END)
+                .max(facts.committed.max(log_start_offset).unwrap_or_default()),
             awaits_journal: facts.journaled_from.is_some(),
             summary,
         }

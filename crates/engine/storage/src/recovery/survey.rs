@@ -52,13 +52,18 @@ impl Recovery<'_> {
             if self.plan.has_mixed_ages && has_more && self.remove_merged(segments, index)? {
                 found = self.verify(&segments[index], next_base(segments), confirmed)?;
             }
-            let next = next_base(segments);
+            let mut next = next_base(segments);
             if self.plan.has_mixed_ages
-                && let Some(hole) = next.and_then(|next| found.hole_before(next))
+                && let Some(mut hole) = next.and_then(|next| found.hole_before(next))
                 && is_unwritten(&segments[index], hole.position)?
-                && self.fill_from_journal(&mut segments[index], hole)?
             {
-                found = self.verify(&segments[index], next, confirmed)?;
+                let is_extended = self.fill_from_journal(&mut segments[index], &mut hole)?;
+                if self.is_end_of_log(&hole, &segments[index + 1..])? {
+                    next = None;
+                }
+                if is_extended || next.is_none() {
+                    found = self.verify(&segments[index], next, confirmed)?;
+                }
             }
             if let Some(end) = self.mark(&mut segments[index], found, next)? {
                 self.remove_from(segments, index + 1, end)?;

@@ -352,6 +352,38 @@ fn a_volume_snapshot_right_after_a_roll_has_every_acknowledged_record() {
     }
 }
 
+#[test]
+fn a_copy_ends_before_an_empty_segment_unless_it_knows_of_a_later_record() {
+    let fs = SimFs::new();
+    let logs = open(&fs, &["/a"]);
+    let [before, rolled] = [6, 9].map(|end| {
+        append_until(&fs, &logs, end);
+        files(&fs)
+    });
+    let with_record = rolled[Path::new(LAST_SEGMENT)].clone();
+    let mut later_checkpoints = rolled;
+    later_checkpoints.extend(before.clone().into_iter().filter(|(path, _)| path.starts_with("/a/t-0")));
+    let mut no_checkpoints = before.clone();
+    no_checkpoints.retain(|path, _| !path.to_string_lossy().ends_with("offset-checkpoint"));
+    // Offsets 6 and 7 are not in the copy, but the segment that begins at 8 is.
+    for (name, others, last_segment, end, is_damaged) in [
+        ("empty", &before, vec![], 6, false),
+        ("preallocated", &before, vec![0; 500], 6, false),
+        ("with a record", &before, with_record, 9, true),
+        ("checkpointed", &later_checkpoints, vec![], 8, true),
+        ("without checkpoints", &no_checkpoints, vec![], 8, true),
+    ] {
+        let mut copy = others.clone();
+        copy.insert(LAST_SEGMENT.into(), last_segment);
+        let logs = open(&restore(&copy), &["/a"]);
+        let managed = open_log(&logs, Redundancy::Candidate).unwrap();
+        let log = managed.lock().unwrap();
+        let damage: Vec<_> = log.damage().iter().map(|it| (it.from.0, it.to.0)).collect();
+        assert_eq!(log.log_end_offset(), Offset(end), "{name}");
+        assert_eq!(damage, Vec::from_iter(is_damaged.then_some((6, 8))), "{name}");
+    }
+}
+
 fn open_on_disk(dir: &Path) -> LogManager {
     let options = LogManagerOptions {
         log_dirs: vec![dir.to_owned()],
