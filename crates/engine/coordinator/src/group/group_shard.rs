@@ -259,7 +259,6 @@ impl GroupShard {
                 }
             }
             GroupRecord::Consumer { group_id, change } => {
-                let was_there = self.consumer(&group_id).is_some();
                 self.replay_modern::<ConsumerGroup>(now, &group_id, &change);
                 if matches!(change, consumer::Change::Epoch(Some(_)))
                     && self.offsets_expire_at.is_some()
@@ -267,7 +266,8 @@ impl GroupShard {
                 {
                     self.rebalances.count_consumer();
                 }
-                if was_there && change == consumer::Change::Epoch(None) {
+                // After compaction, only the tombstones remain of the consumer group.
+                if change == consumer::Change::Epoch(None) {
                     self.ended_consumer_group = Some((Arc::from(&*group_id), offset));
                 }
             }

@@ -14,7 +14,7 @@
 //! describe g v=6 | list states= types= | delete g | delete-offsets g t-0 … | topics-deleted t …
 //! end-transaction 7 commit|abort
 //! pass 3000                milliseconds
-//! restart                  a new leader loads the log
+//! restart                  a new leader loads the log, which is compacted every second time
 //! fail NOT_ENOUGH_REPLICAS | fail nothing
 //! other share g [gone]     a record of a group type that is not served
 //! show                     groups, members, deadlines

@@ -1,6 +1,6 @@
 //! A test harness: a shard with an in-memory log, a clock, and the responses it has given.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -36,6 +36,7 @@ pub(super) struct World {
     /// Whether invariants are checked after each step, which takes time linear in the members.
     pub(super) checks: bool,
     next_ticket: u64,
+    restarts: u32,
     last_id: Arc<AtomicU64>,
 }
 
@@ -67,6 +68,7 @@ impl World {
             failing: None,
             checks: true,
             next_ticket: 1,
+            restarts: 0,
         };
         let effects = world.shard.loaded(world.clocks());
         world.apply_effects(effects);
@@ -133,8 +135,10 @@ impl World {
     }
 
     /// Replaces the shard with one loaded from the log, as after a restart. Waiting requests are dropped.
+    /// Every second restart finds the log compacted.
     pub(super) fn restart(&mut self) {
-        self.shard = self.fresh();
+        self.restarts += 1;
+        self.shard = if self.restarts.is_multiple_of(2) { self.compacted() } else { self.fresh() };
         self.open_tickets.clear();
         let effects = self.shard.loaded(self.clocks());
         self.apply_effects(effects);
@@ -142,8 +146,23 @@ impl World {
 
     /// Returns a shard that has replayed the log but has not had `loaded` called.
     pub(super) fn fresh(&self) -> GroupShard {
+        self.replayed(self.log.iter().enumerate())
+    }
+
+    /// Like [`Self::fresh`], but with only the last record of each key. Tombstones and transactions remain.
+    fn compacted(&self) -> GroupShard {
+        let key_of = |logged: &Logged| match logged {
+            Logged::Record(record, None) => Some(record.key.clone()),
+            _ => None,
+        };
+        let entries = self.log.iter().enumerate();
+        let last: BTreeMap<_, _> = entries.clone().filter_map(|(at, it)| Some((key_of(it)?, at))).collect();
+        self.replayed(entries.filter(|(at, it)| key_of(it).is_none_or(|key| last[&key] == *at)))
+    }
+
+    fn replayed<'a>(&self, entries: impl Iterator<Item = (usize, &'a Logged)>) -> GroupShard {
         let mut fresh = shard(self.shard.config.clone(), &self.last_id).within(self.cluster.clone());
-        for (offset, logged) in self.log.iter().enumerate() {
+        for (offset, logged) in entries {
             replay(&mut fresh, self.clocks(), Offset(offset as i64), logged);
         }
         fresh
