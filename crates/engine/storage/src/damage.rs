@@ -15,6 +15,8 @@ pub struct Damage {
     pub has_no_copy: bool,
     /// The bytes are gone, because a file was cut or removed.
     pub is_missing: bool,
+    /// The disk failed to read some of the bytes. They may be intact, and readable later.
+    pub(crate) is_unreadable: bool,
     /// The base offset of the segment.
     pub segment: Offset,
     pub(crate) positions: Range<u64>,
@@ -32,6 +34,7 @@ impl Damage {
             to,
             reason: "the batches are missing".to_owned(),
             has_no_copy: false,
+            is_unreadable: false,
             is_missing: true,
             segment,
             positions: position..position,

@@ -154,11 +154,46 @@ impl Scrubber {
             };
             // A log that cannot be opened is reported as such.
             let Some(log) = self.logs.open_by_owner(owners, &partition, &topic, pace.now()) else { continue };
-            if let Err(error) = self.examine(&log, offset, suspicion, pace) {
-                tracing::warn!(%partition, %error, "failed to check a segment for damage");
-            }
+            self.examine_and_report(&log, offset, suspicion, pace);
         }
         self.update_damaged();
+    }
+
+    /// Reads the unreadable ranges again, and examines a segment if the result differs. Otherwise a passing I/O error would keep
+    /// intact records from their readers, and an operator could give them up.
+    pub fn retry_unreadable(&self, pace: &dyn Pace) {
+        for (log, all) in self.damaged_logs() {
+            for damage in all.chunk_by(|a, b| a.segment == b.segment) {
+                let has_changed =
+                    |it: &&Damage| it.is_unreadable && !self.is_still_unreadable(&log, it, pace);
+                if let Some(changed) = damage.iter().find(has_changed) {
+                    self.examine_and_report(&log, changed.segment, Suspicion::Invalid, pace);
+                }
+            }
+        }
+    }
+
+    fn is_still_unreadable(&self, log: &ManagedLog, damage: &Damage, pace: &dyn Pace) -> bool {
+        let Some(segment) = log.lock().ok().and_then(|log| log.segment_at(damage.segment)) else {
+            return false;
+        };
+        let (positions, offsets) = (damage.positions.clone(), damage.from..damage.to);
+        let extent = Extent { positions, offsets, ..segment.extent };
+        verify_file(self.dir.fs(), &segment.path, &extent, Some(pace)).is_ok_and(|found| {
+            found.first().is_some_and(|it| it.is_unreadable && it.positions == damage.positions)
+        })
+    }
+
+    fn examine_and_report(
+        &self,
+        log: &Arc<ManagedLog>,
+        offset: Offset,
+        suspicion: Suspicion,
+        pace: &dyn Pace,
+    ) {
+        if let Err(error) = self.examine(log, offset, suspicion, pace) {
+            tracing::warn!(partition = %log.partition(), %error, "failed to check a segment for damage");
+        }
     }
 
     fn examine(
@@ -289,7 +324,7 @@ fn verify_file(
     let file = fs.open(path, Open::Read)?;
     file.bypass_page_cache();
     let end = if extent.positions.end == u64::MAX { file.len()? } else { extent.positions.end };
-    verify(&*file, &Extent { positions: 0..end, ..extent.clone() }, pace)
+    verify(&*file, &Extent { positions: extent.positions.start..end, ..extent.clone() }, pace)
 }
 
 /// Returns a search for damage below `end`, in a log that no [`Scrubber`] covers. It is slow, and runs without the log.

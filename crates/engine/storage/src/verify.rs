@@ -3,7 +3,9 @@
 //! The checksum covers neither a batch's offset nor its leader epoch, so those are compared with its neighbours', and the offset with
 //! the gap index. A gap is damage, unless the extent allows it.
 
+use std::collections::BTreeMap;
 use std::io;
+use std::ops::Range;
 
 use model::batch::{BATCH_HEADER_LEN, CRC_FROM, MAGIC};
 use model::{BatchHeader, LeaderEpoch, Offset};
@@ -26,13 +28,15 @@ const UNREADABLE: u8 = 0xa5;
 /// The position of the magic byte in a batch.
 const MAGIC_AT: u64 = 16;
 
-type Read = fn(&dyn File, &mut [u8], u64) -> io::Result<usize>;
+/// The error of each block that the disk could not read, by its position.
+type BadBlocks = BTreeMap<u64, io::Error>;
+type Read = fn(&dyn File, &mut [u8], u64, &mut BadBlocks) -> io::Result<usize>;
 /// The position of a batch, and the end offset and leader epoch of the previous one.
 type Progress = (u64, Offset, Option<LeaderEpoch>);
 
 /// Returns the damaged ranges. The result is incomplete if `pace` stops the scan.
 pub(crate) fn verify(file: &dyn File, extent: &Extent, pace: Option<&dyn Pace>) -> io::Result<Vec<Damage>> {
-    run(Scan::new(file, read_around_errors, extent, pace), start_of(extent), &mut |_| {})
+    run(Scan::new(Source::File(file, read_around_errors), extent, pace), start_of(extent), &mut |_| {})
 }
 
 /// Like [`verify`], for bytes that are about to be served from the page cache. Calls `visit` with the header of each intact batch.
@@ -60,14 +64,14 @@ pub(crate) fn verify_mapped(
         headers.iter().for_each(&mut *visit);
         progress = end;
     }
-    run(Scan::new(file, read_around_errors, extent, None), progress, visit)
+    run(Scan::new(Source::File(file, read_around_errors), extent, None), progress, visit)
 }
 
 /// Returns the headers of the intact batches with which `bytes`, the file's contents at `progress`, begin, and the progress after them.
 fn intact_prefix(bytes: &[u8], extent: &Extent, progress: Progress) -> (Vec<BatchHeader>, Progress) {
     let (mut position, mut next, mut epoch) = progress;
     let window = position..position + bytes.len() as u64;
-    let mut scan = Scan { source: Source::Mapped(bytes), extent, pace: None, buffer: Vec::new(), window };
+    let mut scan = Scan { window, ..Scan::new(Source::Mapped(bytes), extent, None) };
     let mut headers = Vec::new();
     while position < scan.window.end
         && next < extent.offsets.end
@@ -88,7 +92,8 @@ pub(crate) fn verify_readable(
     extent: &Extent,
     visit: &mut dyn FnMut(&BatchHeader),
 ) -> io::Result<Vec<Damage>> {
-    run(Scan::new(file, |file, buffer, at| file.read_at(buffer, at), extent, None), start_of(extent), visit)
+    let source = Source::File(file, |file, buffer, at, _| file.read_at(buffer, at));
+    run(Scan::new(source, extent, None), start_of(extent), visit)
 }
 
 fn start_of(extent: &Extent) -> Progress {
@@ -126,10 +131,12 @@ fn run(
             Err(reason) => {
                 let is_missing = scan.bytes(position, 1)?.is_empty();
                 let (end, to) = scan.resume_after(position, next)?;
+                let read_error = scan.read_error_in(position..end);
                 found.push(Damage {
                     from: next,
                     to,
-                    reason,
+                    is_unreadable: read_error.is_some(),
+                    reason: read_error.unwrap_or(reason),
                     has_no_copy: false,
                     is_missing,
                     segment,
@@ -160,12 +167,21 @@ struct Scan<'a> {
     /// Allocated by the first read.
     buffer: Vec<u8>,
     /// The part of the file that is mapped, or that the aligned part of `buffer` holds.
-    window: std::ops::Range<u64>,
+    window: Range<u64>,
+    bad_blocks: BadBlocks,
 }
 
 impl<'a> Scan<'a> {
-    fn new(file: &'a dyn File, read: Read, extent: &'a Extent, pace: Option<&'a dyn Pace>) -> Self {
-        Self { source: Source::File(file, read), extent, pace, buffer: Vec::new(), window: 0..0 }
+    fn new(source: Source<'a>, extent: &'a Extent, pace: Option<&'a dyn Pace>) -> Self {
+        Self { source, extent, pace, buffer: Vec::new(), window: 0..0, bad_blocks: BadBlocks::new() }
+    }
+
+    /// Describes the first failed read at these positions. It explains their damage better than the bytes that stand in for the block.
+    fn read_error_in(&self, positions: Range<u64>) -> Option<String> {
+        let first_block = positions.start - positions.start % BLOCK_BYTES as u64;
+        let (at, error) =
+            self.bad_blocks.range(first_block..).next().filter(|(at, _)| **at < positions.end)?;
+        Some(format!("failed to read the block at position {at}: {error}"))
     }
 
     /// Returns the header of the batch at `position`, or what is wrong with it. The previous batch ended at `next`, in `epoch`.
@@ -324,7 +340,8 @@ impl<'a> Scan<'a> {
         if !is_in_window {
             let start = position - position % BLOCK_BYTES as u64;
             let left = self.extent.positions.end.saturating_sub(start).min(len as u64) as usize;
-            let read = read(file, &mut aligned[..left.next_multiple_of(BLOCK_BYTES)], start)?;
+            let read =
+                read(file, &mut aligned[..left.next_multiple_of(BLOCK_BYTES)], start, &mut self.bad_blocks)?;
             self.pace.inspect(|pace| pace.did_io(read as u64));
             self.window = start..start + read as u64;
         }
@@ -339,14 +356,15 @@ fn is_out_of_order(before: Option<LeaderEpoch>, own: LeaderEpoch, after: LeaderE
 }
 
 /// Reads like `File::read_at`. Blocks with a medium error are damage like any other, which a rewrite repairs.
-fn read_around_errors(file: &dyn File, buffer: &mut [u8], at: u64) -> io::Result<usize> {
+fn read_around_errors(file: &dyn File, buffer: &mut [u8], at: u64, bad: &mut BadBlocks) -> io::Result<usize> {
     match file.read_at(buffer, at) {
         Err(error) if Fault::of(&error) == Fault::Broken && buffer.len() > BLOCK_BYTES => {
             let blocks = buffer.chunks_mut(BLOCK_BYTES).zip((at..).step_by(BLOCK_BYTES));
-            blocks.map(|(block, at)| read_around_errors(file, block, at)).sum()
+            blocks.map(|(block, at)| read_around_errors(file, block, at, bad)).sum()
         }
         Err(error) if Fault::of(&error) == Fault::Broken => {
             buffer.fill(UNREADABLE);
+            bad.insert(at, error);
             Ok(buffer.len())
         }
         read => read,

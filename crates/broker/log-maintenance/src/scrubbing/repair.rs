@@ -57,6 +57,7 @@ impl Repairer {
 
     /// Tries to repair the segments that are due or, if `to_skip` is not empty, those that it names. Sets the states of its ranges.
     pub(super) fn run(&mut self, scrubber: &Scrubber, status: &Mutex<Status>, to_skip: &mut [DamagedRange]) {
+        scrubber.retry_unreadable(&ScrubPace::unthrottled(&self.node));
         let (logs, mut previous) = (scrubber.damaged_logs(), std::mem::take(&mut self.segments));
         let segments = || {
             let logs = logs.iter();

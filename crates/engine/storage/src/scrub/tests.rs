@@ -163,6 +163,28 @@ fn reads_reveal_damage_and_a_restart_remembers_it() {
 }
 
 #[test]
+fn records_are_damaged_only_while_the_disk_cannot_read_them() {
+    let replica = Replica::new();
+    replica.flip(9, batch_len() - 3, 1);
+    assert_eq!(replica.scrub(), [(18, 20)]);
+    let fail_read = |after| {
+        replica.log.dir().suspect(replica.log.partition(), Offset(0), Suspicion::Invalid);
+        replica.fs.fail_read(Some(after));
+        let found = replica.examine();
+        assert_eq!(replica.fs.fail_read(None), None, "no failed read counts as damage");
+        found
+    };
+    assert_eq!((0..).map(fail_read).find(|found| found.len() > 1).unwrap(), [(0, 12), (18, 20)]);
+
+    replica.fs.fail_read(Some(0));
+    replica.scrubber.retry_unreadable(&Fixed);
+    assert_eq!(replica.examine(), [(0, 12), (18, 20)]);
+    replica.scrubber.retry_unreadable(&Fixed);
+    assert_eq!(replica.examine(), [(18, 20)]);
+    assert!(matches!(replica.read(0), Err(StorageError::Damaged { damage, .. }) if damage.from.0 == 18));
+}
+
+#[test]
 fn a_damaged_index_is_rebuilt() {
     let replica = Replica::new();
     replica.fs.flip_bits(Path::new("/a/t-0/00000000000000000000.index"), 7, 4).unwrap();

@@ -10,6 +10,7 @@ use crate::extent::Extent;
 use crate::fs::{File, Fs, MapCache, Open, RealFs};
 use crate::gap_limits::GapLimits;
 use crate::reader::LogSlice;
+use crate::sim_fs::SimFs;
 
 /// Enough for several views and two maps.
 const BATCHES: i64 = 70;
@@ -127,4 +128,19 @@ fn both_of_two_overlapping_batches_are_damaged_unless_one_is_confirmed() {
             verify(&*file, &extent, None).unwrap().iter().map(|it| it.from.0..it.to.0).collect();
         assert_eq!(found, [damaged], "{base_offsets:?}");
     }
+}
+
+#[test]
+fn damage_from_a_failed_read_names_the_error() {
+    let fs = SimFs::new();
+    let file = fs.open("/a".as_ref(), Open::CreateNew).unwrap();
+    let mut batch = BatchBuilder::new();
+    batch.push(0, None, Some(b"value"), &[]);
+    file.write_at(&[IoSlice::new(&batch.build())], 0).unwrap();
+    let extent = Extent::of_segment(Offset(0)..Offset(1), file.len().unwrap(), GapLimits::UNLIMITED);
+    let reasons = || Vec::from_iter(verify(&*file, &extent, None).unwrap().into_iter().map(|it| it.reason));
+    fs.fail_read(Some(0));
+    let error = std::io::Error::from(platform::Errno::IO);
+    assert_eq!(reasons(), [format!("failed to read the block at position 0: {error}")]);
+    assert!(reasons().is_empty());
 }
