@@ -61,7 +61,7 @@ async fn check_appends(node: &Node) {
     earlier.retain(|dir, _| !WITH_ACKS_1.iter().any(|topic| dir.to_string_lossy().contains(topic)));
     let has_new_gap = earlier.values().filter_map(|it| it.last_gap).any(|at| began < at + GAP_SYNC_TIME);
     sleep(if has_new_gap { GAP_SYNC_TIME } else { SYNC_TIME }).await;
-    let recovered = recover(node, earlier.keys().map(PathBuf::as_path));
+    let recovered = recover(node, earlier.keys().map(PathBuf::as_path), Disk::after_power_cut);
     // A log that is being cut or replaced may already lack its records after a crash.
     sleep(CHANGE_TIME).await;
     let later = node.disk.borrow().appends();
@@ -86,7 +86,7 @@ fn check_truncation(node: &Node, line: &str) {
     }
     let mut dirs: Vec<_> = log_dirs(node).iter().map(|dir| dir.join(partition)).collect();
     dirs.retain(|dir| !is_excused(node, dir, elapsed()));
-    for (dir, end) in recover(node, dirs.iter().map(PathBuf::as_path)) {
+    for (dir, end) in recover(node, dirs.iter().map(PathBuf::as_path), Disk::after_power_cut) {
         let name = format!("{} on node {}", dir.display(), node.id);
         let end = end.unwrap_or_else(|error| panic!("a power cut would damage {name}: {error}"));
         let has_appended = node.disk.borrow().has_appended_to(dir);
@@ -100,17 +100,18 @@ fn is_excused(node: &Node, dir: &Path, since: Duration) -> bool {
     alarms::is_excused(node.machine, since, |cause| cause.fails_operations() || cause.damages(&log))
 }
 
-/// Returns the offsets at which these logs would end after a power cut.
-fn recover<'a>(
+/// Returns the offsets at which these logs would end on the disk that `derive` makes of the node's.
+pub(crate) fn recover<'a>(
     node: &Node,
     dirs: impl Iterator<Item = &'a Path>,
+    derive: fn(&Disk) -> Disk,
 ) -> BTreeMap<&'a Path, Result<Offset, String>> {
     let disk = node.disk.borrow();
     let logs: Vec<_> = dirs.filter_map(|dir| Some((dir, identify(&disk, dir)?))).collect();
     if logs.is_empty() {
         return BTreeMap::new();
     }
-    let copy = disk.after_power_cut();
+    let copy = derive(&disk);
     copy.set_sync_time(Duration::ZERO);
     copy.fs.set_flushes_manually(true);
     let options = LogManagerOptions {
