@@ -19,7 +19,7 @@ use tracing::info;
 use crate::alarms::{self, Cause};
 use crate::disk::{Disk, log_of_segment};
 use crate::nodes::Node;
-use crate::rehearsals::recover;
+use crate::recovery::recover;
 use crate::world::{World, eventually};
 
 /// Replaces a stopped node's disk with a copy. Returns the topics of which the copy keeps records after a torn write.
