@@ -76,8 +76,6 @@ pub(crate) enum Cause {
     Lost,
     /// The disk is a complete copy.
     Copied,
-    /// The disk is a copy, and has a hole of unacknowledged records in this log.
-    Torn(String),
     /// The oldest segments were removed on all nodes.
     OldestSegmentsRemoved,
 }
@@ -108,12 +106,9 @@ pub(crate) fn end(machine: Machine, cause: &Cause) {
 }
 
 /// Ends the excuses, because the cluster has converged and every repair is done. Damage to a log that nothing has read since may still be found.
-/// The hole after a torn write remains, so a restored backup reports it again.
 pub(crate) fn end_all() {
     let is_undiscovered = |it: &Excuse| matches!(it.cause, Cause::Damage(Some(_))) && !it.is_reported;
-    for excuse in
-        EXCUSES.lock().iter_mut().filter(|it| !is_undiscovered(it) && !matches!(it.cause, Cause::Torn(_)))
-    {
+    for excuse in EXCUSES.lock().iter_mut().filter(|it| !is_undiscovered(it)) {
         excuse.until = excuse.until.min(elapsed());
     }
 }
@@ -138,7 +133,6 @@ impl Cause {
 
     pub(crate) fn damages(&self, log: &str) -> bool {
         matches!(self, Self::Damage(damaged) if damaged.as_ref().is_none_or(|it| it == log))
-            || matches!(self, Self::Torn(torn) if torn == log)
     }
 
     fn explains(&self, line: &str) -> bool {
@@ -147,7 +141,6 @@ impl Cause {
             Self::Full => has(OF_FULL_DISK),
             Self::Errors => has(OF_DISK_ERRORS),
             Self::Damage(log) => log.as_ref().is_none_or(|log| names_log(line, log)),
-            Self::Torn(log) => names_log(line, log),
             Self::Lost => has(OF_LOST_DISK),
             Self::OldestSegmentsRemoved => has(&[LOST_BEGINNING]),
             Self::Copied => has(&[REFETCHED]),
@@ -183,16 +176,14 @@ pub(crate) fn check(level: Level, line: &str) {
     let is_explained = || process.is_some_and(|it| explain(it.machine(), line));
     let is_damage = (level == Level::ERROR || has(&DAMAGE)) && !is_harmless && !is_explained();
     let is_of = |topic| line.contains(&format!("partition={topic}"));
-    let has_cause = |accepts: &dyn Fn(&Cause) -> bool| {
-        process.is_some_and(|it| is_excused(it.machine(), elapsed(), accepts))
-    };
     let is_accepted_loss = || {
         has(&[TRUNCATED])
             && (is_of(MIRRORED_TOPIC) || is_of("_schemas") && MIRRORS_SCHEMAS.load(Ordering::Relaxed))
             || has(&[TRUNCATED, UNSUPPLIED]) && is_of(LOSSY_TOPIC)
-            || has(&[LOST_BEGINNING]) && has_cause(&|cause| *cause == Cause::OldestSegmentsRemoved)
-            || has(&[UNSUPPLIED])
-                && has_cause(&|cause| matches!(cause, Cause::Torn(_)) && cause.explains(line))
+            || has(&[LOST_BEGINNING])
+                && process.is_some_and(|it| {
+                    is_excused(it.machine(), elapsed(), |cause| *cause == Cause::OldestSegmentsRemoved)
+                })
     };
     let is_forbidden = has(&NEVER) && !is_accepted_loss();
     assert!(!is_damage && !is_forbidden, "no fault explains: {line}");

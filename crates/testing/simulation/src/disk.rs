@@ -320,7 +320,7 @@ impl Disk {
     }
 }
 
-pub(crate) fn log_of_segment(path: &Path) -> Option<&Path> {
+fn log_of_segment(path: &Path) -> Option<&Path> {
     path.parent().filter(|_| path.extension().is_some_and(|it| it == "log"))
 }
 

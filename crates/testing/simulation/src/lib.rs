@@ -32,7 +32,6 @@ mod object_store;
 mod plan;
 mod random;
 mod reassignments;
-mod recovery;
 mod rehearsals;
 mod restore;
 mod runner;

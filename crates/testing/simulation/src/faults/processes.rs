@@ -3,12 +3,10 @@
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use model::BrokerId;
 use tokio::time::{sleep, timeout};
 use tracing::info;
 use virtual_os::{Link, elapsed};
 
-use super::copies;
 use super::disks::Loss;
 use crate::convergence::elect_missing_leaders;
 use crate::disk::Operation;
@@ -149,12 +147,11 @@ async fn return_with_copies(world: &World, nodes: &[&Node], duration: Duration) 
     nodes[0].cut_power();
     cut_others_later(world, nodes, duration).await;
     world.ledgers.borrow().values().for_each(|ledger| ledger.expect_unclean_election());
-    let (copied, mut torn) = (pick(&[1, 1, 1, 0, 2]).min(nodes.len() - 1).., Vec::new());
+    let copies = pick(&[1, 1, 1, 0, 2]).min(nodes.len() - 1)..;
     for (index, node) in nodes.iter().enumerate() {
-        if copied.contains(&index) {
-            torn.extend(
-                copies::replace_disk(world, node).into_iter().map(|topic| (BrokerId(node.id), topic)),
-            );
+        if copies.contains(&index) {
+            alarms::expect(node.machine, alarms::Cause::Copied);
+            node.disk.replace_with(|disk| disk.copy());
         }
         node.start();
         pause(0..=1_000).await;
@@ -166,11 +163,8 @@ async fn return_with_copies(world: &World, nodes: &[&Node], duration: Duration) 
         elect_missing_leaders(world).await
     };
     eventually("unclean elections", is_settled).await;
-    for (broker, topic) in torn {
-        copies::skip_damaged(world, broker, &topic).await;
-    }
     // A broker with its own disk would show the others that this is the original cluster.
-    if nodes[..copied.start].iter().all(|node| !world.plan.brokers.contains(&node.id)) {
+    if nodes[..copies.start].iter().all(|node| !world.plan.brokers.contains(&node.id)) {
         restore::confirm(world).await;
     }
 }
