@@ -50,10 +50,7 @@ impl Run {
     pub(crate) fn with(scenario: Scenario, seed: u64) -> Self {
         let mut command = Command::new("/bin/sh");
         // The program is passed as a descriptor, because the length of its path would shift memory addresses.
-        command.args([
-            "-c",
-            &format!("ulimit -t {CPU_SECONDS_MAX}; exec /proc/self/fd/0 --exact runner::child --test-threads 1 2>&1"),
-        ]);
+        command.args(["-c", &format!("ulimit -t {CPU_SECONDS_MAX}; exec /proc/self/fd/0 --list 2>&1")]);
         command
             .stdin(File::open(std::env::current_exe().unwrap()).unwrap())
             .current_dir("/")
@@ -107,11 +104,19 @@ fn switches(scenario: Scenario) -> impl Iterator<Item = (&'static str, String)> 
     bugs.into_iter().chain(scenario.twin().map(|twin| (TWIN, twin.to_owned())))
 }
 
+virtual_os::before_main!(child);
+
 /// The entry point of the process that [`Run::of`] starts. Otherwise it does nothing.
-#[test]
+///
+/// It is not a test, because the test harness's own thread allocates memory while a test begins, which shifts addresses.
 fn child() {
     let Ok(seed) = std::env::var(CHILD_SEED) else { return };
     history::begin();
+    assert_eq!(
+        std::fs::read_dir("/proc/self/task").unwrap().count(),
+        1,
+        "another thread may shift addresses"
+    );
     let (seed, scenario) = (seed.parse().unwrap(), Scenario::from_env());
     virtual_os::run(seed, move || {
         match scenario {

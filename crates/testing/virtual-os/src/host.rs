@@ -75,3 +75,19 @@ pub fn without_address_randomization(command: &mut Command) -> &mut Command {
         })
     }
 }
+
+/// Calls a function before `main`, while the process has no other thread.
+#[macro_export]
+macro_rules! before_main {
+    ($function:path) => {
+        const _: () = {
+            extern "C" fn call() {
+                $function();
+            }
+            #[allow(unsafe_code)]
+            #[unsafe(link_section = ".init_array")]
+            #[used]
+            static ENTRY: extern "C" fn() = call;
+        };
+    };
+}
