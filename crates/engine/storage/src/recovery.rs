@@ -75,7 +75,7 @@ pub struct RecoveryReport {
     pub log_end_offset: Offset,
     /// The offsets between the end of the log and the recovery point of the hint, if the log ends before it.
     pub missing: Option<MissingRecords>,
-    /// The first hole in a copy that is not marked as damage: either compaction left it, or a segment was not copied.
+    /// The first hole in a copy that counts as a loss, but is not marked as damage.
     pub hole: Option<MissingRecords>,
     /// The indexes and leader epochs were rebuilt from the batches.
     pub is_rebuilt: bool,

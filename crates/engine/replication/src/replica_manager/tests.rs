@@ -76,11 +76,7 @@ fn an_out_of_sync_replica_relies_on_others_only_while_there_is_a_leader() {
         leader_recovery_state: LeaderRecoveryState::Recovering,
         ..waiting
     };
-    assert_eq!(
-        redundancy(&elected, BrokerId(1)),
-        Redundancy::OnlyReplica,
-        "an operator has accepted the loss"
-    );
+    assert_eq!(redundancy(&elected, BrokerId(1)), Redundancy::Elected, "an operator has accepted the loss");
 }
 
 #[test]

@@ -18,7 +18,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
-use model::{TopicPartition, Uuid};
+use model::{Offset, TopicPartition, Uuid};
 use parking_lot::Mutex;
 
 use super::{LogManagerError, parse_dir_name};
@@ -284,6 +284,10 @@ impl LogDir {
 
     pub(super) fn origin(&self, partition: &TopicPartition) -> Origin {
         self.provenance.origin(partition)
+    }
+
+    pub(super) fn last_known_hole(&self, partition: &TopicPartition) -> Option<Offset> {
+        self.provenance.last_known_hole(partition)
     }
 
     /// Returns whether the machine has not rebooted since the last run.

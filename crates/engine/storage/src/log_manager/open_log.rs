@@ -21,7 +21,7 @@ impl LogManager {
             *entry.redundancy.lock() = redundancy;
             let lacking = entry.lacking.lock().take_if(|_| redundancy != Redundancy::Candidate);
             if let Some(missing @ MissingRecords { from, to }) =
-                lacking.filter(|_| redundancy == Redundancy::OnlyReplica)
+                lacking.filter(|_| matches!(redundancy, Redundancy::Elected | Redundancy::OnlyReplica))
             {
                 tracing::warn!(%partition, %from, %to, "a short log was elected; its last records are lost, and new ones reuse their offsets");
                 self.note_missing_records(partition, missing);
@@ -93,9 +93,7 @@ impl LogManager {
         }
         let end = log.log_end_offset();
         let tail = MissingRecords::between(end, dir.flushed_offset(partition).max(facts.committed));
-        // Gaps between the segments of a compacted log are normal.
-        let hole = report.hole.filter(|_| !config.cleanup_policy.compact);
-        self.judge(dir, partition, tail, hole, Verdict::on_short_log(&facts))?;
+        self.judge(dir, partition, tail, report.hole, Verdict::on_short_log(&facts))?;
         *entry.lacking.lock() = tail.filter(|_| facts.redundancy == Redundancy::Candidate);
         report_damage(dir, &log, &report);
         // The next recovery must not find the log short again. A copy gets new checkpoints anyway.
@@ -182,7 +180,7 @@ fn gather_facts(
     let had_committed = match origin {
         // With `flush.messages=1`, a record commits only once every in-sync replica has fsynced it, if only in the flush journal.
         Origin::Own => {
-            config.flush_messages == 1 && matches!(redundancy, Redundancy::OnlyReplica | Redundancy::InSync)
+            config.flush_messages == 1 && !matches!(redundancy, Redundancy::OutOfSync | Redundancy::Candidate)
         }
         Origin::Kafka => false,
         Origin::Copy => true,
@@ -196,5 +194,6 @@ fn gather_facts(
         committed: had_committed.then(|| dir.high_watermark(partition)),
         journaled_from: journaled.iter().map(|tail| tail.from).min(),
         summary: dir.summary(partition).filter(|it| it.topic_id == topic_id && origin == Origin::Own),
+        last_known_hole: dir.last_known_hole(partition),
     }
 }

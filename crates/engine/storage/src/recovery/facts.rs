@@ -29,6 +29,8 @@ pub(crate) struct Facts {
     /// The first offset of this log in the previous process's flush journal.
     pub(crate) journaled_from: Option<Offset>,
     pub(crate) summary: Option<Summary>,
+    /// All that a copy keeps of its summary: `segments_adjoin_from`. It can be older than the segments, but holes are rarely added.
+    pub(crate) last_known_hole: Option<Offset>,
 }
 
 impl Facts {
@@ -43,6 +45,7 @@ impl Facts {
             committed: None,
             journaled_from: None,
             summary: None,
+            last_known_hole: None,
         }
     }
 
@@ -78,8 +81,9 @@ pub(crate) enum Stop {
 /// A replica's standing among the other replicas of its partition.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Redundancy {
-    /// There is no other replica, or an unclean election has chosen this one.
     OnlyReplica,
+    /// An unclean election has chosen this replica. The others will truncate their logs to its end, but can fill its holes.
+    Elected,
     /// The cluster counts on this replica to have every committed record.
     #[default]
     InSync,

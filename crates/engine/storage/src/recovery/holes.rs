@@ -63,13 +63,13 @@ impl Recovery<'_> {
         Ok(true)
     }
 
-    /// Returns whether a `hole` that would count as damage is merely the end of the log: the `later` segments are empty, and neither
+    /// Returns whether a `hole` that would count as a loss is merely the end of the log: the `later` segments are empty, and neither
     /// the checkpoints nor the journal know of a record in it or after it. A copy from just before the roll would be the same.
     pub(super) fn is_end_of_log(&self, hole: &Hole, later: &[Segment]) -> Result<bool, StorageError> {
         let mut journaled =
             self.journaled.iter().flat_map(|tail| Batches::new(&tail.batches).map_while(Result::ok));
         if !(self.plan.checkpointed_end..hole.to).contains(&hole.from)
-            || self.plan.limits.allows_hole_before(hole.to)
+            || hole.to <= self.plan.copy_adjoins_from
             || journaled.any(|(header, _)| header.next_offset() > hole.from)
         {
             return Ok(false);

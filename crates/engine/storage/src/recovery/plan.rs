@@ -84,6 +84,8 @@ pub(super) struct Plan {
     pub(super) needs_first_segment: bool,
     /// The files were copied at different times. A segment can then be incomplete, or overlap the next.
     pub(super) has_mixed_ages: bool,
+    /// In a copy, a hole before a segment that begins after this offset is not due to compaction.
+    pub(super) copy_adjoins_from: Offset,
     /// The highest offset in the checkpoints, or the maximum if they do not know the log.
     pub(super) checkpointed_end: Offset,
     /// The flush journal will extend the log, so it is kept even if it ends before its start.
@@ -105,10 +107,14 @@ impl Plan {
         let recovery_point = facts.recovery_point.filter(|_| !is_copy);
         let is_closed = facts.stop == Stop::Clean && !is_copy;
         let durable_below = if is_closed { END } else { durable_below(facts) };
-        let repairs_holes = is_copy && repairs_holes_of_copy(facts.redundancy, config);
+        let copy_adjoins_from = if is_copy { copy_adjoins_from(facts, config) } else { END };
+        // An only replica reports its holes instead, and serves the rest.
+        let repairs_holes = copy_adjoins_from < END && facts.redundancy != Redundancy::OnlyReplica;
         let limits = match summary {
             Some(summary) => summary.gap_limits(),
-            None if repairs_holes => GapLimits { segments_adjoin_from: Offset(0), ..GapLimits::UNLIMITED },
+            None if repairs_holes => {
+                GapLimits { segments_adjoin_from: copy_adjoins_from, ..GapLimits::UNLIMITED }
+            }
             None => GapLimits::UNLIMITED,
         };
         let accepts_new_gaps = recovery_point.is_none() || origin == Origin::Kafka;
@@ -126,6 +132,7 @@ impl Plan {
                 && !accepts_new_gaps
                 && Some(durable_below) <= log_start_offset,
             has_mixed_ages: is_copy,
+            copy_adjoins_from,
             checkpointed_end: facts
                 .recovery_point
                 .unwrap_or(END)
@@ -157,17 +164,16 @@ fn durable_below(facts: &Facts) -> Offset {
     acknowledged.min(facts.journaled_from.unwrap_or(END)).max(facts.recovery_point.unwrap_or_default())
 }
 
-/// Returns whether a hole in a restored backup counts as damage.
+/// Returns the offset after which a hole in a restored backup counts as a loss.
 ///
-/// If one segment ends at 100 and the next begins at 200, either compaction has removed 100 to 199, or the backup has
-/// missed a segment. The files do not show which, so the hole counts as damage only if a repair from another replica
-/// can decide it.
-fn repairs_holes_of_copy(redundancy: Redundancy, config: &LogConfig) -> bool {
-    match redundancy {
-        Redundancy::OnlyReplica => false,
-        Redundancy::OutOfSync => true,
-        // All replicas may be copies, with the same holes from Apache Kafka's compaction.
-        Redundancy::InSync | Redundancy::Candidate => !config.cleanup_policy.compact,
+/// If one segment ends at 100 and the next begins at 200, either Apache Kafka's compaction has removed 100 to 199, or
+/// the backup has missed them. Only the log's summary tells which. Without one, the hole counts as a loss only if a
+/// leader can decide it: all other replicas may be copies with the same hole.
+fn copy_adjoins_from(facts: &Facts, config: &LogConfig) -> Offset {
+    if config.cleanup_policy.compact && facts.redundancy != Redundancy::OutOfSync {
+        facts.last_known_hole.unwrap_or(END)
+    } else {
+        Offset(0)
     }
 }
 

@@ -164,7 +164,7 @@ impl Recovery<'_> {
         if len < file_len {
             self.cut_tail(segment, end, file_len, reason)?;
         }
-        if self.plan.has_mixed_ages
+        if next > Some(self.plan.copy_adjoins_from)
             && !ends_log
             && segment.damage.last().is_none_or(|last| Some(last.to) < next)
         {

@@ -21,7 +21,7 @@ impl Verdict {
             Redundancy::OutOfSync | Redundancy::Candidate => Self::Refetch,
             Redundancy::InSync if facts.origin != Origin::Copy => Self::Offline,
             // The controller leaves a restored replica in the ISR only if no other is better.
-            Redundancy::InSync | Redundancy::OnlyReplica => Self::Serve,
+            Redundancy::InSync | Redundancy::Elected | Redundancy::OnlyReplica => Self::Serve,
         }
     }
 }

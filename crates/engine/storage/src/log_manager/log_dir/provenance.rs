@@ -16,7 +16,7 @@ use model::{Offset, TopicPartition};
 use parking_lot::Mutex;
 
 use super::last_writer::{Facts, IDENTITY, LastWriter, RESTORED};
-use super::state_files::LOG_STATE;
+use super::state_files::{self, LOG_STATE};
 use super::{CLEAN_SHUTDOWN, parse_broker_epoch};
 use crate::checkpoint::{
     CLEANER_OFFSET_CHECKPOINT, Offsets, TextFileError, load_offsets, load_text, store_offsets, store_text,
@@ -45,10 +45,12 @@ pub(super) struct Provenance {
     unverified: Mutex<Unverified>,
 }
 
-/// Logs that need more than the usual recovery. Stored as offset checkpoints whose offsets are 0.
+/// Logs that need more than the usual recovery. Stored as offset checkpoints.
 #[derive(Debug, Default)]
 struct Unverified {
+    /// Each with one more than the `segments_adjoin_from` of its discarded summary, or with 0 if it had none.
     copied: Offsets,
+    /// Each with 0.
     of_kafka: Offsets,
     /// The files are out of date.
     is_dirty: bool,
@@ -81,10 +83,7 @@ impl Provenance {
                 log_dir = %dir.display(),
                 "log directory is a copy or has lost its journal, and was not shut down cleanly; every log in it will be verified. See docs/backup.md"
             );
-            // These may be newer than the segments. Trusting a cleaner offset could drop a tombstone and keep the value that it deletes.
-            remove_if_exists(fs, &dir.join(LOG_STATE))?;
-            remove_if_exists(fs, &dir.join(CLEANER_OFFSET_CHECKPOINT))?;
-            (unverified.copied, unverified.is_dirty) = (all_logs(fs, dir)?, true);
+            (unverified.copied, unverified.is_dirty) = (copied_logs(fs, dir, &unverified.copied)?, true);
         } else if has_identities && !is_clean && LastWriter::of(&Facts::gather(fs, dir)?) != LastWriter::Ottla
         {
             unverified.of_kafka = all_logs(fs, dir)?;
@@ -92,6 +91,11 @@ impl Provenance {
         }
         // `store` runs again with every checkpoint.
         let stored = unverified.store(fs, dir).map_err(io::Error::other);
+        if is_restored && !is_clean {
+            // These may be newer than the segments. Trusting a cleaner offset could drop a tombstone and keep the value that it deletes.
+            remove_if_exists(fs, &dir.join(LOG_STATE))?;
+            remove_if_exists(fs, &dir.join(CLEANER_OFFSET_CHECKPOINT))?;
+        }
         let needs_identity = has_identities && !is_restored;
         if let Err(error) =
             stored.and_then(|()| if needs_identity { write_identity(fs, dir) } else { Ok(()) })
@@ -143,6 +147,12 @@ impl Provenance {
         }
     }
 
+    /// Returns the `segments_adjoin_from` that a copied log's summary had.
+    pub(super) fn last_known_hole(&self, partition: &TopicPartition) -> Option<Offset> {
+        let stored = *self.unverified.lock().copied.get(partition)?;
+        (stored.0 > 0).then(|| Offset(stored.0 - 1))
+    }
+
     /// Takes a log off the lists. [`Self::store`] makes that durable.
     pub(super) fn forget(&self, partition: &TopicPartition) {
         let mut unverified = self.unverified.lock();
@@ -188,6 +198,17 @@ fn keep_marker(fs: &dyn Fs, dir: &Path) -> Option<i64> {
         tracing::warn!(%error, "failed to save the clean shutdown marker of a copied log directory");
     }
     Some(epoch)
+}
+
+/// Returns [`Unverified::copied`] for all logs. An `earlier` start may have removed their summaries.
+fn copied_logs(fs: &dyn Fs, dir: &Path, earlier: &Offsets) -> io::Result<Offsets> {
+    let (mut logs, states) = (all_logs(fs, dir)?, state_files::load(fs, dir, false)?.states);
+    for (partition, stored) in &mut logs {
+        let limit = states.get(partition).and_then(|it| it.summary?.segments_adjoin_from);
+        let known = limit.map(|it| Offset(it.0.saturating_add(1))).or(earlier.get(partition).copied());
+        *stored = known.unwrap_or_default();
+    }
+    Ok(logs)
 }
 
 fn all_logs(fs: &dyn Fs, dir: &Path) -> io::Result<Offsets> {

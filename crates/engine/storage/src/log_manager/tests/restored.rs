@@ -210,7 +210,7 @@ fn a_short_log_opens_unless_the_cluster_counts_on_it() {
 #[test]
 fn no_replica_gives_up_the_records_after_a_corrupt_batch() {
     use Redundancy::*;
-    for redundancy in [OnlyReplica, InSync, OutOfSync, Candidate] {
+    for redundancy in [OnlyReplica, Elected, InSync, OutOfSync, Candidate] {
         let original = eleven_records(true);
         original.flip_bits(Path::new(LAST_SEGMENT), batch_bytes() as usize + 16, 1).unwrap();
         let copy = restore(&files(&eleven_records(false)));
@@ -226,7 +226,11 @@ fn no_replica_gives_up_the_records_after_a_corrupt_batch() {
 
 #[test]
 fn a_short_candidate_reports_its_loss_only_if_it_is_elected() {
-    for (outcome, expected) in [(Redundancy::OnlyReplica, vec![(8, 11)]), (Redundancy::OutOfSync, vec![])] {
+    for (outcome, expected) in [
+        (Redundancy::Elected, vec![(8, 11)]),
+        (Redundancy::OnlyReplica, vec![(8, 11)]),
+        (Redundancy::OutOfSync, vec![]),
+    ] {
         let fs = eleven_records(true);
         fs.remove_file(Path::new(LAST_SEGMENT)).unwrap();
         let logs = open(&fs, &["/a"]);
@@ -381,6 +385,57 @@ fn a_copy_ends_before_an_empty_segment_unless_it_knows_of_a_later_record() {
         let damage: Vec<_> = log.damage().iter().map(|it| (it.from.0, it.to.0)).collect();
         assert_eq!(log.log_end_offset(), Offset(end), "{name}");
         assert_eq!(damage, Vec::from_iter(is_damaged.then_some((6, 8))), "{name}");
+
+        let logs = open(&restore(&copy), &["/a"]);
+        let managed = open_log(&logs, Redundancy::OnlyReplica).unwrap();
+        assert_eq!(managed.lock().unwrap().log_end_offset(), Offset(end), "{name}");
+        assert_eq!(missing(&logs).is_empty(), !is_damaged, "{name}");
+    }
+}
+
+/// Opens the log as a compacted one. Returns its damaged offsets, and those that it reports as missing.
+fn losses_if_compacted(logs: &LogManager, redundancy: Redundancy) -> [Vec<(i64, i64)>; 2] {
+    let mut config = config();
+    config.cleanup_policy.compact = true;
+    logs.set_redundancy(&partition("t", 0), redundancy);
+    let log = logs.get_or_create(&partition("t", 0), id(7), config, NOW).unwrap();
+    let damage = log.lock().unwrap().damage().iter().map(|it| (it.from.0, it.to.0)).collect();
+    [damage, missing(logs)]
+}
+
+#[test]
+fn a_copy_of_a_compacted_log_tells_a_lost_end_of_a_segment_from_an_older_hole() {
+    use Redundancy::*;
+    let cut = |files: &mut Files, segment: i64| {
+        let path = PathBuf::from(format!("/a/t-0/{segment:020}.log"));
+        files.get_mut(&path).unwrap().truncate(2 * batch_bytes() as usize);
+    };
+    // Apache Kafka's compaction has removed offsets 2 and 3. There is no summary that says so.
+    let mut from_kafka = files(&eleven_records(false));
+    cut(&mut from_kafka, 0);
+    from_kafka.remove(Path::new("/a/.log-state")).unwrap();
+    for redundancy in [OnlyReplica, Elected, InSync, Candidate] {
+        let logs = open(&restore(&from_kafka), &["/a"]);
+        assert_eq!(losses_if_compacted(&logs, redundancy), [[], []], "{redundancy:?}");
+    }
+    let fs = restore(&from_kafka);
+    let logs = open(&fs, &["/a"]);
+    losses_if_compacted(&logs, OnlyReplica);
+    logs.write_checkpoints();
+    let complete = files(&fs);
+    let mut torn = complete.clone();
+    cut(&mut torn, 4);
+    for redundancy in [OnlyReplica, Elected, InSync, Candidate] {
+        let logs = open(&restore(&complete), &["/a"]);
+        assert_eq!(losses_if_compacted(&logs, redundancy), [[], []], "{redundancy:?}");
+        let lost = vec![(6, 8)];
+        let expected = if redundancy == OnlyReplica { [vec![], lost] } else { [lost, vec![]] };
+        // Two starts end before they open the log, one of them after its registration.
+        let fs = restore(&torn);
+        drop(open(&fs, &["/a"]));
+        let fs = fs.crash(1);
+        open(&fs, &["/a"]).clear_restored();
+        assert_eq!(losses_if_compacted(&open(&fs.crash(2), &["/a"]), redundancy), expected, "{redundancy:?}");
     }
 }
 
