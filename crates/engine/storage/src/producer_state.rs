@@ -233,6 +233,13 @@ impl ProducerState {
         Ok(Verdict::New)
     }
 
+    /// Returns the error for a retry whose first copy is lost.
+    pub(crate) fn out_of_order(&self, retry: &BatchHeader) -> ProducerError {
+        let (producer_id, found) = (retry.producer_id, retry.base_sequence);
+        let last = self.producers.get(&producer_id).map_or(NO_SEQUENCE, ProducerEntry::last_sequence);
+        ProducerError::OutOfOrderSequence { producer_id, found, last }
+    }
+
     /// Checks whether a leader may append a coordinator's marker. Before transaction version 2, a marker has
     /// the epoch of the transaction's batches. From version 2 on it has a higher one, so that a late marker
     /// cannot end the next transaction.

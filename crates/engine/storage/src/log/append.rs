@@ -58,6 +58,7 @@ impl Log {
         self.check_size(batch)?;
         self.check_producers_known(&batch.header)?;
         if let Some(duplicate) = self.check_producer(&batch.header)? {
+            self.check_first_copy(&batch.header, duplicate.last_offset)?;
             return Ok(AppendInfo { leader_epoch, ..duplicate });
         }
         self.append_checked(batch, leader_epoch, now)

@@ -3,11 +3,12 @@
 use std::ops::Range;
 use std::path::PathBuf;
 
-use model::{Millis, Offset};
+use model::{BatchHeader, Millis, Offset};
 
-use super::{Log, SegmentShape, StorageError};
+use super::{AppendError, Log, SegmentShape, StorageError};
 use crate::damage::Damage;
 use crate::extent::Extent;
+use crate::fs::serving::run_blocking;
 use crate::producer_replay::first_undecided_at;
 use crate::segment::{BatchAt, Segment};
 use crate::sparse_batches::SparseBatches;
@@ -40,6 +41,31 @@ impl Log {
     pub fn damage(&self) -> Vec<Damage> {
         let all = self.stored.iter().flat_map(|stored| &stored.segments).flat_map(|segment| &segment.damage);
         all.filter(|damage| damage.to > self.log_start_offset).cloned().collect()
+    }
+
+    /// Checks that the log still has the batch that `retry` repeats, which ended at `offset`. The producer state can list one that is lost.
+    ///
+    /// # Errors
+    /// `Damaged` until its repair has failed. After that the retry is out of order, so that the producer sends its records in a new epoch.
+    pub(super) fn check_first_copy(&self, retry: &BatchHeader, offset: Offset) -> Result<(), AppendError> {
+        let holding = self.stored.as_ref().and_then(|it| it.segments.get(it.segment_of(offset)));
+        let Some(segment) = holding.filter(|it| it.base_offset.max(self.log_start_offset) <= offset) else {
+            return Ok(());
+        };
+        let is_lost = match segment.damage.iter().find(|it| (it.from..it.to).contains(&offset)) {
+            Some(damage) if !damage.has_no_copy => return Err(self.damaged(damage).into()),
+            Some(_) => true,
+            None if offset >= self.gap_limits().contiguous_from => false,
+            None => match run_blocking(|| segment.find(offset))?.map(|it| it.header) {
+                Some(found) if found.base_offset <= offset => found.producer_id != retry.producer_id,
+                // Compaction may have removed it, unless the next batch can be one of `scrub::placeholders`.
+                next => {
+                    !self.config.cleanup_policy.compact
+                        || next.is_some_and(|it| it.attributes.is_control() || it.max_timestamp < 0)
+                }
+            },
+        };
+        if is_lost { Err(self.producers.out_of_order(retry).into()) } else { Ok(()) }
     }
 
     /// Records that no intact copy of the damaged records was found.

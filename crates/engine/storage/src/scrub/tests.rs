@@ -13,6 +13,7 @@ use timebase::Monotonic;
 use super::*;
 use crate::fs::Fs;
 use crate::log::LogConfig;
+use crate::log::tests::batches::BatchOf;
 use crate::log_manager::{LogManagerOptions, Random};
 use crate::sim_fs::SimFs;
 
@@ -230,6 +231,47 @@ fn skipping_gives_up_only_the_damaged_records_at_every_power_cut() {
             let counts: Vec<i32> = Batches::new(&bytes).map(|batch| batch.unwrap().0.records_count).collect();
             assert_eq!(counts, (0..12).map(|at| if at == index { 0 } else { 2 }).collect::<Vec<_>>());
         }
+    }
+}
+
+#[test]
+fn a_retry_is_acknowledged_only_while_the_log_has_its_first_copy() {
+    use model::ErrorCode::{KafkaStorageError, OutOfOrderSequenceNumber};
+    fn compacted(partition: &TopicPartition) -> Option<(Uuid, LogConfig)> {
+        let (id, mut config) = known(partition)?;
+        config.cleanup_policy.compact = true;
+        Some((id, config))
+    }
+    let numbered = |sequence| BatchOf { producer: Some((4, 0, sequence)), ..BatchOf::default() };
+    for known in [known, compacted] {
+        let replica = Replica::open_as(SimFs::new(), known);
+        replica.scrubber.logs.write_checkpoints();
+        let send = |sequence| {
+            let appended = replica.log.lock().unwrap().append_as_leader(
+                &numbered(sequence).valid(),
+                LeaderEpoch(3),
+                NOW,
+            );
+            appended.map(|it| it.base_offset.0).map_err(|error| error.error_code())
+        };
+        assert_eq!([0, 1, 2, 3].map(send), [0, 1, 2, 3].map(Ok));
+        replica.log.lock().unwrap().sync().unwrap();
+        replica.scrubber.logs.write_checkpoints();
+        let len = numbered(0).bytes().len();
+        for index in [1, 2] {
+            replica
+                .fs
+                .flip_bits(Path::new("/a/t-0/00000000000000000000.log"), (index + 1) * len - 2, 1)
+                .unwrap();
+        }
+        assert_eq!(replica.scrub(), [(1, 3)]);
+        let expected = |code| [Ok(0), Err(code), Err(code), Ok(3)];
+        assert_eq!([0, 1, 2, 3].map(send), expected(KafkaStorageError));
+        let damage = replica.log.lock().unwrap().damage();
+        replica.log.lock().unwrap().mark_without_copy(&damage[0]);
+        assert_eq!([0, 1, 2, 3].map(send), expected(OutOfOrderSequenceNumber));
+        repair(&replica.log, Offset(0), &mut |_| Ok(None), &Fixed).unwrap();
+        assert_eq!([0, 1, 2, 3].map(send), expected(OutOfOrderSequenceNumber));
     }
 }
 
