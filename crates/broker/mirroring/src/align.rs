@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use futures_util::{StreamExt as _, stream};
 use metadata::{MirrorPhase, MirrorStep, StopPoint};
+use model::Offset;
 use network::file_work;
 use node::clock;
 use replication::PartitionOffsets;
@@ -129,6 +130,16 @@ async fn is_complete(running: &Running, led: &Led, common: Range<i64>) -> Result
         let age_ms = headers(&before.batches).next().map_or(0, |it| now_ms.saturating_sub(it.max_timestamp));
         let (node, image) = (running.node(), running.node().image());
         if !Rules::new(&node.config, &image).may_have_expired(&led.partition.id().topic, age_ms) {
+            return Ok(false);
+        }
+    }
+    // A transaction that began before the source's log may be unknown there. No marker would ever end it.
+    if there.start > 0 {
+        let (partition, epoch, end) = (Arc::clone(&led.partition), led.epoch, Offset(common.end));
+        let first_open = file_work::run(move || {
+            partition.with_log(epoch, clock::now(), |log, _| log.first_open_before(end, clock::now()))
+        });
+        if first_open.await.map_err(|error| local_log::failed(&error))?.is_some_and(|it| it.0 < there.start) {
             return Ok(false);
         }
     }

@@ -7,13 +7,25 @@
 //! A marker is written even for a producer without an open transaction: it carries the producer's epoch into
 //! the log, which fences older epochs.
 
-use model::{BatchHeader, EndTxnMarker, LeaderEpoch, Millis, ProducerEpoch, ProducerId};
+use model::{BatchHeader, EndTxnMarker, LeaderEpoch, Millis, Offset, ProducerEpoch, ProducerId};
 
 use super::{AppendError, AppendInfo, Log, StorageError};
+use crate::producer_replay::first_undecided_at;
 use crate::producer_state::VerificationGuard;
 use crate::validate::ValidBatch;
 
 impl Log {
+    /// Returns the first offset of the oldest transaction that would be open if the log ended at `end`. Slow.
+    ///
+    /// # Errors
+    /// The batches before `end` could not be read.
+    pub fn first_open_before(&self, end: Offset, now: Millis) -> Result<Option<Offset>, StorageError> {
+        match self.stored.as_ref().filter(|_| end < self.log_end_offset) {
+            Some(stored) => Ok(Some(first_undecided_at(&stored.segments, end, now)?).filter(|it| *it < end)),
+            None => Ok(self.producers.first_undecided_offset()),
+        }
+    }
+
     /// Appends the marker that ends a producer's transaction. From `transaction_version` 2 on, the marker has
     /// a higher epoch than the transaction's records. The marker is visible on return and durable after the
     /// next flush.
