@@ -125,6 +125,8 @@ struct Producer<'a> {
     keys: BTreeMap<i32, Vec<u64>>,
     /// A request got no response, and may yet arrive.
     has_stray_request: std::cell::Cell<bool>,
+    /// The number of InitProducerId requests without a response. Each may yet arrive, and fence this producer.
+    stray_inits: std::cell::Cell<u32>,
     /// The transactions that have tried to commit an offset.
     with_offsets: Vec<u64>,
 }
@@ -143,6 +145,7 @@ impl<'a> Producer<'a> {
             sequences: BTreeMap::new(),
             keys: BTreeMap::new(),
             has_stray_request: false.into(),
+            stray_inits: 0.into(),
             with_offsets: Vec::new(),
         }
     }
@@ -167,16 +170,17 @@ impl<'a> Producer<'a> {
             let transaction = self.world.new_id();
             if self.transact(transaction).await.is_ok()
                 && self.ledger.outcome(transaction) == Outcome::Committed
+                && eventually("the description of a transaction", async || self.check_description().await)
+                    .await
             {
-                eventually("the description of a transaction", async || self.check_description().await).await;
                 break;
             }
         }
         self.with_offsets
     }
 
-    /// Fails until the coordinator describes and lists the last transaction as committed.
-    async fn check_description(&self) -> Result<(), String> {
+    /// Fails until the coordinator describes and lists the last transaction as committed. Returns false if a stray request has ended its epoch.
+    async fn check_description(&self) -> Result<bool, String> {
         let cluster = self.world.client().cluster();
         let described = transactions::describe(&cluster, &[&self.id])
             .await
@@ -189,8 +193,13 @@ impl<'a> Producer<'a> {
             .any(|(_, it)| *it.transactional_id == *self.id && it.producer_id == self.identity.0);
         let is_right = &*described.transaction_state == "CompleteCommit"
             && (described.producer_id, described.producer_epoch) == self.identity;
+        let is_fenced =
+            &*described.transaction_state == "Empty" && described.producer_epoch > self.identity.1;
         if is_listed && is_right {
-            Ok(())
+            Ok(true)
+        } else if is_fenced && self.stray_inits.get() > 0 {
+            self.stray_inits.update(|count| count - 1);
+            Ok(false)
         } else {
             Err(format!("{:?} is {described:?}, among {listed:?}", self.identity))
         }
@@ -209,7 +218,8 @@ impl<'a> Producer<'a> {
             ..Default::default()
         };
         let init = async |cluster: &Cluster| {
-            let response = cluster.send(self.coordinator(), &request).await?;
+            let response = cluster.send(self.coordinator(), &request).await;
+            let response = response.inspect_err(|_| self.stray_inits.update(|count| count + 1))?;
             check(response.error_code).map(|()| (response.producer_id, response.producer_epoch))
         };
         self.identity = self.client.retry(init).await;
