@@ -2,6 +2,7 @@
 //!
 //! A fault excuses only the messages that it explains, from its node, and for as long as its effects last.
 
+use std::ops::Range;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
@@ -58,6 +59,15 @@ const OF_DISK_ERRORS: &[&str] = &[
     "failed to receive from RaftCore",
 ];
 const OF_LOST_DISK: &[&str] = &["lacks committed entries", "the replica's disk is missing", REFETCHED];
+/// Parts of the messages about a hole, each with the text before its first offset.
+const OF_HOLE: [(&str, &str); 5] = [
+    ("found damaged records", " first_offset="),
+    ("failed to repair damaged records", " first_offset="),
+    (UNSUPPLIED, " from="),
+    // These wait for the repair.
+    ("append failed", " from offset "),
+    ("failed to move a replica", " from offset "),
+];
 
 /// The topic that a failback truncates.
 pub(crate) const MIRRORED_TOPIC: &str = "mirrored";
@@ -76,6 +86,8 @@ pub(crate) enum Cause {
     Lost,
     /// The disk is a complete copy.
     Copied,
+    /// The disk is a copy, in which this log has a hole within offsets that the node's own recovery would have cut off.
+    Torn(String, Range<i64>),
     /// The oldest segments were removed on all nodes.
     OldestSegmentsRemoved,
 }
@@ -106,9 +118,12 @@ pub(crate) fn end(machine: Machine, cause: &Cause) {
 }
 
 /// Ends the excuses, because the cluster has converged and every repair is done. Damage to a log that nothing has read since may still be found.
+/// An only replica keeps the hole of a torn write, so each later backup reports it again.
 pub(crate) fn end_all() {
     let is_undiscovered = |it: &Excuse| matches!(it.cause, Cause::Damage(Some(_))) && !it.is_reported;
-    for excuse in EXCUSES.lock().iter_mut().filter(|it| !is_undiscovered(it)) {
+    for excuse in
+        EXCUSES.lock().iter_mut().filter(|it| !is_undiscovered(it) && !matches!(it.cause, Cause::Torn(..)))
+    {
         excuse.until = excuse.until.min(elapsed());
     }
 }
@@ -144,6 +159,12 @@ impl Cause {
             Self::Lost => has(OF_LOST_DISK),
             Self::OldestSegmentsRemoved => has(&[LOST_BEGINNING]),
             Self::Copied => has(&[REFETCHED]),
+            Self::Torn(log, offsets) => {
+                let offset_after = |text| line.split_once(text)?.1.split(' ').next()?.parse().ok();
+                let is_within = |text| offset_after(text).is_some_and(|it| offsets.contains(&it));
+                line.contains(&format!("{log} "))
+                    && OF_HOLE.iter().any(|&(part, text)| has(&[part]) && is_within(text))
+            }
         }
     }
 }
@@ -176,15 +197,32 @@ pub(crate) fn check(level: Level, line: &str) {
     let is_explained = || process.is_some_and(|it| explain(it.machine(), line));
     let is_damage = (level == Level::ERROR || has(&DAMAGE)) && !is_harmless && !is_explained();
     let is_of = |topic| line.contains(&format!("partition={topic}"));
+    let has_cause = |accepts: &dyn Fn(&Cause) -> bool| {
+        process.is_some_and(|it| is_excused(it.machine(), elapsed(), accepts))
+    };
     let is_accepted_loss = || {
         has(&[TRUNCATED])
             && (is_of(MIRRORED_TOPIC) || is_of("_schemas") && MIRRORS_SCHEMAS.load(Ordering::Relaxed))
             || has(&[TRUNCATED, UNSUPPLIED]) && is_of(LOSSY_TOPIC)
-            || has(&[LOST_BEGINNING])
-                && process.is_some_and(|it| {
-                    is_excused(it.machine(), elapsed(), |cause| *cause == Cause::OldestSegmentsRemoved)
-                })
+            || has(&[LOST_BEGINNING]) && has_cause(&|cause| *cause == Cause::OldestSegmentsRemoved)
+            || has(&[UNSUPPLIED])
+                && has_cause(&|cause| matches!(cause, Cause::Torn(..)) && cause.explains(line))
     };
     let is_forbidden = has(&NEVER) && !is_accepted_loss();
     assert!(!is_damage && !is_forbidden, "no fault explains: {line}");
+}
+
+#[test]
+fn a_torn_write_explains_only_its_own_hole() {
+    let cause = Cause::Torn("t-1".to_owned(), 40..50);
+    for (line, is_explained) in [
+        ("found damaged records partition=t-1 first_offset=40 last_offset=44", true),
+        ("append failed error=the records of t-1 from offset 40 to 44 are damaged", true),
+        ("found damaged records partition=t-1 first_offset=39 last_offset=44", false),
+        ("found damaged records partition=t-1 first_offset=50 last_offset=54", false),
+        ("found damaged records partition=t-10 first_offset=40 last_offset=44", false),
+        ("failed to open a log partition=t-1 first_offset=40", false),
+    ] {
+        assert_eq!(cause.explains(line), is_explained, "{line}");
+    }
 }

@@ -36,6 +36,8 @@ pub(crate) enum Operation {
     Resize,
     SyncDir,
     SyncFile,
+    /// The first write to a segment, right after the last one to the previous segment. If it is awaited, it reaches the disk first.
+    Roll,
 }
 
 /// How a process can write its journal's frames.
@@ -73,6 +75,7 @@ pub(crate) struct Appended {
     pub(crate) end: Offset,
     /// When a batch was last written after an offset gap, as a follower does that copies a compacted log.
     pub(crate) last_gap: Option<Duration>,
+    last_write: Duration,
     /// The segment with the last batch, and the position after it.
     place: (PathBuf, u64),
 }
@@ -217,6 +220,29 @@ impl Disk {
         self.appends.lock().contains_key(log)
     }
 
+    fn write(&self, path: &Path, file: &dyn File, parts: &[IoSlice<'_>], at: u64) -> io::Result<()> {
+        let log = log_of_segment(path).filter(|log| {
+            at == 0
+                && self.appends.lock().get(*log).is_some_and(|it| elapsed() < it.last_write + SYNC_TIME_MAX)
+        });
+        self.note_write(path, parts, at);
+        file.write_at(parts, at)?;
+        if let Some(log) = log
+            && self
+                .timing
+                .lock()
+                .trigger
+                .as_ref()
+                .is_some_and(|it| it.0 == Operation::Roll && !it.2.is_closed())
+        {
+            self.perform(
+                Operation::Roll,
+                allow_blocking(|| file.sync_data().and_then(|()| self.fs.sync_dir(log))),
+            )?;
+        }
+        Ok(())
+    }
+
     fn note_write(&self, path: &Path, parts: &[IoSlice<'_>], at: u64) {
         let Some(dir) = log_of_segment(path) else { return };
         let bytes = parts.iter().map(|part| &**part).collect::<Vec<_>>().concat();
@@ -233,7 +259,10 @@ impl Disk {
                 end.replace(header.next_offset()).is_some_and(|end| end < header.base_offset)
             });
             let last_gap = if has_gap { Some(elapsed()) } else { known.and_then(|known| known.last_gap) };
-            appends.insert(dir.to_owned(), Appended { since, end: last.next_offset(), last_gap, place });
+            appends.insert(
+                dir.to_owned(),
+                Appended { since, end: last.next_offset(), last_gap, last_write: elapsed(), place },
+            );
         }
     }
 
@@ -320,7 +349,7 @@ impl Disk {
     }
 }
 
-fn log_of_segment(path: &Path) -> Option<&Path> {
+pub(crate) fn log_of_segment(path: &Path) -> Option<&Path> {
     path.parent().filter(|_| path.extension().is_some_and(|it| it == "log"))
 }
 
@@ -404,8 +433,7 @@ struct DiskFile {
 impl File for DiskFile {
     fn write_at(&self, parts: &[IoSlice<'_>], at: u64) -> io::Result<()> {
         self.disk.wait_while_hung(&self.path);
-        self.disk.note_write(&self.path, parts, at);
-        self.file.write_at(parts, at)
+        self.disk.write(&self.path, &*self.file, parts, at)
     }
     fn read_at(&self, buffer: &mut [u8], at: u64) -> io::Result<usize> {
         self.disk.begin_read(&self.path)?;

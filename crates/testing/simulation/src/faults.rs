@@ -1,5 +1,6 @@
 //! The faults. Each repairs itself at its end. None goes beyond what `docs/guarantees.md` promises to survive.
 
+mod copies;
 mod damage;
 mod disks;
 mod network;

@@ -97,6 +97,8 @@ struct Log {
     offsets: BTreeMap<u64, i64>,
     /// The offsets of second copies, which are out of order.
     repeated: BTreeSet<i64>,
+    /// The records that were unacknowledged when a copy of a disk kept batches after a torn write. They may be in the hole.
+    torn: BTreeSet<u64>,
     /// The largest offset that any DeleteRecords has named.
     deletable_before: i64,
     /// Each acknowledged DeleteRecords, by the first id that was sent after it.
@@ -104,6 +106,10 @@ struct Log {
 }
 
 impl Log {
+    fn may_be_torn(&self, id: u64) -> bool {
+        self.torn.contains(&id) && !self.offsets.contains_key(&id)
+    }
+
     /// Returns the most bytes that a replica can have from `start` on, including those that are not committed.
     fn len_max_from(&self, start: i64) -> usize {
         let (known, end) =
@@ -190,7 +196,7 @@ impl Ledger {
         let log = self.log(partition);
         let lowest_offset =
             log.ids.iter().take_while(|(_, other)| **other < id).last().map_or(0, |(offset, _)| offset + 1);
-        self.may_start_at(&log, lowest_offset + 1) || self.may_be_cleaned(&log, id)
+        self.may_start_at(&log, lowest_offset + 1) || self.may_be_cleaned(&log, id) || log.may_be_torn(id)
     }
 
     /// Returns whether the start of the partition may have been deleted.
@@ -240,6 +246,13 @@ impl Ledger {
             let newest = log.offsets.last_key_value().map_or(0, |(id, _)| *id);
             log.deletions.retain(|next_id, _| *next_id < newest);
         }
+    }
+
+    /// A copy that keeps a batch after a torn write refuses the retries of those in between. No transaction may commit without them.
+    pub(crate) fn expect_torn_write(&self, partition: i32) {
+        let log = &mut *self.log(partition);
+        let unplaced = log.sent.iter().filter(|(id, _)| !log.offsets.contains_key(id));
+        log.torn.extend(unplaced.filter(|(_, sent)| sent.transaction.is_none()).map(|(id, _)| id));
     }
 
     /// Returns the records of all committed transactions.
@@ -345,10 +358,13 @@ impl Ledger {
             visible.map(|seen| (log.sent[&seen.id].key, seen.id)).collect();
         for (key, versions) in log.versions.iter().filter(|_| self.policy == Policy::Compaction) {
             // The replica would have shown a transaction that is still unknown, if it were committed.
-            let latest = versions.iter().rfind(|id| self.outcome_of(log.sent[id]) == Outcome::Committed);
+            let committed = versions.iter().filter(|id| self.outcome_of(log.sent[id]) == Outcome::Committed);
+            let latest = committed.clone().rfind(|id| !log.may_be_torn(**id));
+            // A tombstone can be stored and removed before anyone has seen it.
+            let may_be_deleted = committed.clone().next_back().is_some_and(|id| log.sent[id].is_tombstone());
             let found = last_of_keys.get(key);
             assert!(
-                found == latest || found.is_none() && latest.is_some_and(|id| log.sent[id].is_tombstone()),
+                found == latest || found.is_none() && may_be_deleted,
                 "{name} has record {found:?} for key {key}, which record {latest:?} has replaced or deleted"
             );
         }

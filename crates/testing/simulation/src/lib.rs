@@ -32,6 +32,7 @@ mod object_store;
 mod plan;
 mod random;
 mod reassignments;
+mod recovery;
 mod rehearsals;
 mod restore;
 mod runner;

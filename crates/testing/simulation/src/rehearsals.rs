@@ -4,23 +4,18 @@
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use model::{BrokerId, Millis, Offset, TopicPartition, Uuid};
-use storage::log_manager::{LogManagerOptions, Random};
-use storage::partition_metadata::{PARTITION_METADATA, load_topic_id};
-use storage::{LogConfig, LogManager};
+use model::Offset;
 use tokio::time::sleep;
-use tracing::subscriber::{NoSubscriber, with_default};
 use virtual_os::elapsed;
 
 use crate::disk::Disk;
 use crate::history::field;
 use crate::nodes::Node;
-use crate::plan::JOURNAL_DIR;
 use crate::random::{pause, pick};
+use crate::recovery::{log_dirs, recover};
 use crate::{alarms, availability, history};
 
 /// Time in which a healthy node syncs a batch.
@@ -61,7 +56,7 @@ async fn check_appends(node: &Node) {
     earlier.retain(|dir, _| !WITH_ACKS_1.iter().any(|topic| dir.to_string_lossy().contains(topic)));
     let has_new_gap = earlier.values().filter_map(|it| it.last_gap).any(|at| began < at + GAP_SYNC_TIME);
     sleep(if has_new_gap { GAP_SYNC_TIME } else { SYNC_TIME }).await;
-    let recovered = recover(node, earlier.keys().map(PathBuf::as_path));
+    let recovered = rehearse(node, earlier.keys());
     // A log that is being cut or replaced may already lack its records after a crash.
     sleep(CHANGE_TIME).await;
     let later = node.disk.borrow().appends();
@@ -86,7 +81,7 @@ fn check_truncation(node: &Node, line: &str) {
     }
     let mut dirs: Vec<_> = log_dirs(node).iter().map(|dir| dir.join(partition)).collect();
     dirs.retain(|dir| !is_excused(node, dir, elapsed()));
-    for (dir, end) in recover(node, dirs.iter().map(PathBuf::as_path)) {
+    for (dir, end) in rehearse(node, dirs.iter()) {
         let name = format!("{} on node {}", dir.display(), node.id);
         let end = end.unwrap_or_else(|error| panic!("a power cut would damage {name}: {error}"));
         let has_appended = node.disk.borrow().has_appended_to(dir);
@@ -94,65 +89,17 @@ fn check_truncation(node: &Node, line: &str) {
     }
 }
 
+/// Returns the offsets at which these logs would end after a power cut. Omits tiered logs, whose recovery depends on their settings.
+fn rehearse<'a>(
+    node: &Node,
+    dirs: impl Iterator<Item = &'a PathBuf>,
+) -> BTreeMap<&'a Path, Result<Offset, String>> {
+    let is_tiered = |dir: &Path| dir.file_name().is_some_and(|it| it.to_string_lossy().starts_with("tiered"));
+    recover(node, dirs.map(PathBuf::as_path).filter(|dir| !is_tiered(dir)), Disk::after_power_cut)
+}
+
 /// Returns whether the disk has failed operations since that time, or the log in `dir` is damaged.
 fn is_excused(node: &Node, dir: &Path, since: Duration) -> bool {
     let log = dir.file_name().unwrap_or_default().to_string_lossy();
     alarms::is_excused(node.machine, since, |cause| cause.fails_operations() || cause.damages(&log))
-}
-
-/// Returns the offsets at which these logs would end after a power cut.
-fn recover<'a>(
-    node: &Node,
-    dirs: impl Iterator<Item = &'a Path>,
-) -> BTreeMap<&'a Path, Result<Offset, String>> {
-    let disk = node.disk.borrow();
-    let logs: Vec<_> = dirs.filter_map(|dir| Some((dir, identify(&disk, dir)?))).collect();
-    if logs.is_empty() {
-        return BTreeMap::new();
-    }
-    let copy = disk.after_power_cut();
-    copy.set_sync_time(Duration::ZERO);
-    copy.fs.set_flushes_manually(true);
-    let options = LogManagerOptions {
-        log_dirs: log_dirs(node),
-        metadata_log_dir: None,
-        node_id: BrokerId(node.id),
-        cluster_id: None,
-        random: &mut Seeded,
-    };
-    let journal_dir = node.settings.borrow().get(JOURNAL_DIR).map(PathBuf::from);
-    with_default(NoSubscriber::new(), || {
-        let manager =
-            LogManager::open_and_take_over(Arc::new(copy), options, journal_dir.as_deref(), &mut |_| Ok(()));
-        let end_of = |(partition, topic_id)| {
-            let manager = manager.as_ref().map_err(ToString::to_string)?;
-            let log =
-                manager.get_or_create(&partition, topic_id, LogConfig::default(), Millis(client::now_ms()));
-            Ok(log.map_err(|error| error.to_string())?.lock().unwrap().log_end_offset())
-        };
-        logs.into_iter().map(|(dir, id)| (dir, end_of(id))).collect()
-    })
-}
-
-/// Returns `None` for the metadata log, and for tiered logs, whose recovery depends on their settings.
-fn identify(disk: &Disk, dir: &Path) -> Option<(TopicPartition, Uuid)> {
-    let (topic, index) = dir.file_name()?.to_str()?.rsplit_once('-')?;
-    if topic == "__cluster_metadata" || topic.starts_with("tiered") {
-        return None;
-    }
-    let partition = TopicPartition { topic: topic.into(), partition: index.parse().ok()? };
-    Some((partition, load_topic_id(&disk.fs, &dir.join(PARTITION_METADATA)).ok()??))
-}
-
-fn log_dirs(node: &Node) -> Vec<PathBuf> {
-    node.settings.borrow()["log.dirs"].split(',').map(PathBuf::from).collect()
-}
-
-#[derive(Debug)]
-struct Seeded;
-
-impl Random for Seeded {
-    fn next_u128(&mut self) -> u128 {
-        rand::random()
-    }
 }

@@ -3,10 +3,12 @@
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use model::BrokerId;
 use tokio::time::{sleep, timeout};
 use tracing::info;
 use virtual_os::{Link, elapsed};
 
+use super::copies;
 use super::disks::Loss;
 use crate::convergence::elect_missing_leaders;
 use crate::disk::Operation;
@@ -19,6 +21,7 @@ use crate::{alarms, convergence, history, restore};
 /// Time in which a node must have exited after SIGTERM.
 const STOP_TIME_MAX: Duration = Duration::from_secs(120);
 const CHURN_TIME_MIN: Duration = Duration::from_secs(5);
+const ROLL_WAIT_MAX: Duration = Duration::from_secs(8);
 const RARE_MOMENT_WAIT_MAX: Duration = Duration::from_secs(2);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -144,14 +147,23 @@ fn set_links(nodes: &[&Node], link: Link) {
 }
 
 async fn return_with_copies(world: &World, nodes: &[&Node], duration: Duration) {
-    nodes[0].cut_power();
-    cut_others_later(world, nodes, duration).await;
+    if one_in(3) {
+        let roll = nodes[nodes.len() - 1].disk.borrow().after(Operation::Roll, 1);
+        if timeout(ROLL_WAIT_MAX, roll).await.is_ok() {
+            info!("power is cut during a roll");
+        }
+        nodes.iter().for_each(|node| node.cut_power());
+    } else {
+        nodes[0].cut_power();
+        cut_others_later(world, nodes, duration).await;
+    }
     world.ledgers.borrow().values().for_each(|ledger| ledger.expect_unclean_election());
-    let copies = pick(&[1, 1, 1, 0, 2]).min(nodes.len() - 1)..;
+    let (copied, mut torn) = (pick(&[1, 1, 1, 0, 2]).min(nodes.len() - 1).., Vec::new());
     for (index, node) in nodes.iter().enumerate() {
-        if copies.contains(&index) {
-            alarms::expect(node.machine, alarms::Cause::Copied);
-            node.disk.replace_with(|disk| disk.copy());
+        if copied.contains(&index) {
+            torn.extend(
+                copies::replace_disk(world, node).into_iter().map(|topic| (BrokerId(node.id), topic)),
+            );
         }
         node.start();
         pause(0..=1_000).await;
@@ -163,8 +175,11 @@ async fn return_with_copies(world: &World, nodes: &[&Node], duration: Duration) 
         elect_missing_leaders(world).await
     };
     eventually("unclean elections", is_settled).await;
+    for (broker, topic) in torn {
+        copies::skip_damaged(world, broker, &topic).await;
+    }
     // A broker with its own disk would show the others that this is the original cluster.
-    if nodes[..copies.start].iter().all(|node| !world.plan.brokers.contains(&node.id)) {
+    if nodes[..copied.start].iter().all(|node| !world.plan.brokers.contains(&node.id)) {
         restore::confirm(world).await;
     }
 }

@@ -104,3 +104,16 @@ fn an_aborted_record_that_replaces_a_committed_one() {
     ledger.set_outcome(1, Outcome::Committed);
     ledger.check_fetched(0, &fetched(&[(1, 2, false)]));
 }
+
+#[test]
+#[should_panic(expected = "has lost record 2")]
+fn a_torn_write_that_takes_an_acknowledged_record() {
+    let ledger = Ledger::new("t", 1, Policy::Compaction);
+    (1..=3).for_each(|id| ledger.send(0, id, Sent { key: id, ..record(None) }));
+    ledger.place(0, 0, 1);
+    ledger.expect_torn_write(0);
+    assert_eq!([1, 2, 3].map(|id| ledger.may_be_removed(0, id)), [false, true, true]);
+    ledger.place(0, 1, 2);
+    ledger.check_whole(0, &fetched(&[(0, 1, true), (1, 2, true)]));
+    ledger.check_whole(0, &fetched(&[(0, 1, true)]));
+}
