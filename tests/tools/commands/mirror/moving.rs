@@ -141,22 +141,20 @@ fn a_failback_leaves_no_transaction_open_that_the_new_source_never_saw() {
     for ends_before_failback in [true, false] {
         let ((_source, east), (_target, west)) = (start(&[]), start(&[]));
         east.says("topic create t -n 1");
-        let mut producer = east.open_transaction("t", "deleted");
+        let mut open = Some(east.open_transaction("t", "deleted"));
         east.write("t", "a\n");
         east.says("topic trim t --before 1 --yes");
         west.mirror(&east, "");
         west.await_output("consume t --committed", "a\n");
         west.says("mirror failover m --yes");
-        if ends_before_failback {
+        if let Some(mut producer) = open.take_if(|_| ends_before_failback) {
             drop(producer.stdin.take());
             assert!(producer.wait().unwrap().success());
         }
         west.write("t", "b\n");
         east.mirror(&west, "--failback --yes");
         east.await_output("consume t --committed", "a\nb\n");
-        if !ends_before_failback {
-            end(producer);
-        }
+        open.into_iter().for_each(end);
     }
 }
 
