@@ -89,11 +89,15 @@ pub(crate) async fn logs(world: &World) {
         let read = async || {
             let cluster = world.client().cluster();
             let topic = cluster.topic(ledger.topic).await.map_err(|error| error.to_string())?;
+            // A broker rebuilds a removed index when a read needs it, so every attempt reads all replicas.
+            let mut result = Ok(());
             for replica in &topic.partitions[index as usize].replicas {
-                let whole = read_whole(&cluster, *replica, ledger, index).await;
-                ledger.check_whole(index, &whole.map_err(|error| format!("broker {replica}: {error}"))?);
+                match read_whole(&cluster, *replica, ledger, index).await {
+                    Ok(whole) => ledger.check_whole(index, &whole),
+                    Err(error) => result = result.and(Err(format!("broker {replica}: {error}"))),
+                }
             }
-            Ok(())
+            result
         };
         eventually(&format!("the replicas of {}-{index}", ledger.topic), read).await;
     };
