@@ -8,14 +8,17 @@ use std::time::Duration;
 use client::admin::Wait;
 use client::admin::mirrors::Connection;
 use client::admin::offsets::{self, OffsetSpec, Wanted};
-use client::copy::{Chunk, CopyReader, Key, Position, map_producer_ids};
+use client::copy::{Chunk, CopyReader, Key, Position, are_gaps, map_producer_ids};
 use client::{ClientError, ClientOptions, Cluster, FetchedEpochs, Metadata, Topic, Topics};
 use metadata::MirrorTopic;
 use network::peer::PeerSecurity;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use tokio::time::Instant;
 
 /// After this long without a response, the source counts as unreachable.
 pub(crate) const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
+/// How long one read waits for the source's remote storage.
+const REMOTE_READ_TIME: Duration = Duration::from_secs(20);
 /// A broker answers a connection's produce requests one after the other, so producers are spread over this many.
 const FORWARDING_CLIENTS: usize = 8;
 /// Batches that await their responses on one of those clients. Nothing else limits producers that use `acks=0`, or that reconnect.
@@ -123,7 +126,9 @@ impl Source {
         }
     }
 
-    /// Fetches once, from the batch that has `offset`. The batches have this cluster's producer ids.
+    /// Returns one response's batches, from the batch that has `offset`. They have this cluster's producer ids.
+    ///
+    /// A source returns no batches while it downloads them from remote storage, so the fetch is then repeated.
     pub(crate) async fn read(
         &self,
         state: &MirrorTopic,
@@ -133,10 +138,19 @@ impl Source {
     ) -> Result<Chunk, String> {
         let mut reader =
             CopyReader::new(Arc::clone(&self.probing), Some(self.cluster_id.clone())).without_sessions();
-        reader.start(&(state.source_name.as_str().into(), index), position(state, offset, false));
+        let key: Key = (state.source_name.as_str().into(), index);
+        reader.start(&key, position(state, offset, false));
+        let deadline = Instant::now() + REMOTE_READ_TIME;
         loop {
-            if let Some(fetched) = reader.next(bytes_max).await.pop() {
-                return with_local_ids(state, fetched.result.map_err(|error| failed(&error))?);
+            let Some(fetched) = reader.next(bytes_max).await.pop() else { continue };
+            let chunk = fetched.result.map_err(|error| failed(&error))?;
+            let next = chunk.offsets.end;
+            let is_stalled = chunk.batches.is_empty() && next < chunk.high_watermark;
+            if !is_stalled || are_gaps(&self.probing, &[(key.clone(), next)]).await == [true] {
+                return with_local_ids(state, chunk);
+            }
+            if Instant::now() >= deadline {
+                return Err(failed(&format!("its remote storage has not returned offset {next}")));
             }
         }
     }

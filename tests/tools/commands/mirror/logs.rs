@@ -4,10 +4,12 @@ use std::io::Write as _;
 
 use testkit::requests::{self, assigned_topic};
 use tests::cluster::Cluster;
-use tests::tiered::{self, RemoteStore};
+use tests::tiered::{self, Outage, RemoteStore};
 use tests::wait::until;
 
 use super::{Side, numbers, start};
+use crate::operations::metrics::http::get;
+use crate::operations::metrics::samples::Samples;
 
 #[test]
 fn a_tiered_topic_is_copied_from_remote_storage_and_tiered_again() {
@@ -29,7 +31,20 @@ fn a_tiered_topic_is_copied_from_remote_storage_and_tiered_again() {
     until("the copy is uploaded", || !target_store.files_of("t").is_empty());
     east.write("t", "360\n");
     west.await_output("consume t", &numbers(0..361));
-    west.says("mirror verify m");
+
+    // A download is retried after a second, so the comparison's first fetch has returned nothing by the second failure.
+    let outage = Outage::begin(source_store.path());
+    let failures = || {
+        let samples = Samples::parse(&get(source.broker.metrics_address().unwrap(), "/metrics").body);
+        samples.value("kafka_server_brokertopicmetrics_remotefetcherrors_total", &[])
+    };
+    let before = failures();
+    std::thread::scope(|scope| {
+        let verifying = scope.spawn(|| west.says("mirror verify m"));
+        until("two downloads have failed", || failures() >= before + 2.0 || verifying.is_finished());
+        assert!(!verifying.is_finished(), "the comparison has not waited for remote storage");
+        outage.end();
+    });
 }
 
 #[test]
