@@ -196,12 +196,14 @@ impl SessionPartitions {
     pub(crate) fn upsert(&mut self, key: FetchKey, params: FetchParams) -> u32 {
         if let Some(slot) = self.by_key.get(&key).copied() {
             if let Some(partition) = self.get_mut(slot) {
-                // A follower discards a response that arrives after its leader epoch has changed, so the offsets are sent again.
+                let before = std::mem::replace(&mut partition.params, params);
+                // A follower discards a response if its leader epoch has changed, or if it cannot use its log at that moment.
+                let may_have_discarded = params.current_leader_epoch != before.current_leader_epoch
+                    || params.fetch_offset == before.fetch_offset;
                 let is_follower = params.durable_end != Offset::NONE;
-                if is_follower && params.current_leader_epoch != partition.params.current_leader_epoch {
-                    partition.high_watermark = Offset::NONE;
+                if is_follower && may_have_discarded {
+                    partition.forget_sent_offsets();
                 }
-                partition.params = params;
                 partition.found = None;
             }
             self.mark(slot);
@@ -274,9 +276,7 @@ impl SessionPartitions {
     pub(crate) fn rewind(&mut self) {
         for partition in self.slots.iter_mut().flatten() {
             if partition.sent_end.take().is_some() {
-                partition.high_watermark = Offset::NONE;
-                partition.log_start_offset =
-                    partition.log_start_offset.min(partition.params.log_start_offset);
+                partition.forget_sent_offsets();
             }
         }
         self.discard_unsent();
@@ -339,6 +339,12 @@ impl SessionPartitions {
 }
 
 impl SessionPartition {
+    /// Makes the next response repeat the offsets. It is sent at once if the follower's log start is behind.
+    fn forget_sent_offsets(&mut self) {
+        self.high_watermark = Offset::NONE;
+        self.log_start_offset = self.log_start_offset.min(self.params.log_start_offset);
+    }
+
     /// Returns the result of a partition that has no records, and has not changed since the last response.
     pub(crate) fn unchanged(&self) -> PartitionRead {
         let Self { high_watermark, last_stable_offset, log_start_offset, .. } = *self;

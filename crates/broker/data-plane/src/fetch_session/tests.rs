@@ -89,6 +89,23 @@ fn offsets_are_sent_again_after_a_diverging_epoch() {
 }
 
 #[test]
+fn offsets_are_sent_again_to_a_follower_that_repeats_its_position() {
+    let cache = cache_of(10);
+    let at_end = |start| {
+        [(key(0), FetchParams { log_start_offset: Offset(start), durable_end: Offset(3), ..params(3) })]
+    };
+    let trimmed = FetchOutcome { log_start_offset: Offset(2), ..idle(3) };
+    assert_eq!(scan(&open(&cache, 1), |_| trimmed), [(0, true)]);
+    assert_eq!(scan(&next(&cache, 1, &at_end(0)), |_| trimmed), [(0, false)], "it has advanced");
+    for (epoch, start, is_behind) in [(2, 0, true), (3, 2, false)] {
+        let repeated = next(&cache, epoch, &at_end(start));
+        let has_moved = repeated.session.lock().partitions.get_mut(0).unwrap().has_log_start_moved(&trimmed);
+        assert_eq!(has_moved, is_behind);
+        assert_eq!(scan(&repeated, |_| trimmed), [(0, true)]);
+    }
+}
+
+#[test]
 fn partitions_are_scanned_when_notified_and_returned_when_changed() {
     let cache = cache_of(10);
     let first = open(&cache, 3);
