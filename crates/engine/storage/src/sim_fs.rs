@@ -170,7 +170,7 @@ impl SimFs {
         self.disk.lock().is_cold = is_cold;
     }
 
-    /// Sets the modification time of files written from now on. The default is 0.
+    /// Sets the modification time of files created or written from now on. The default is 0.
     pub fn set_time(&self, now: Millis) {
         self.disk.lock().time = now;
     }

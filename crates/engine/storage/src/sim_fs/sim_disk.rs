@@ -193,7 +193,9 @@ impl SimDisk {
     }
 
     pub(super) fn create_file(&mut self, path: &Path) -> io::Result<NodeId> {
-        self.create(path, Node::File(SimInode::default()))
+        let mut file = SimInode::default();
+        file.modified = self.time;
+        self.create(path, Node::File(file))
     }
 
     fn create(&mut self, path: &Path, node: Node) -> io::Result<NodeId> {
