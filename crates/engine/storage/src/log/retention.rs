@@ -79,6 +79,10 @@ fn is_older(segment: &mut Segment, now: Millis, limits: Limits) -> Result<Option
     if !is_older(segment.last_written()?) {
         return Ok(Some(false));
     }
+    // Damaged records may be newer than the intact ones, and other replicas would delete their copies too.
+    if !segment.damage.is_empty() && !is_older(segment.modified()?) {
+        return Ok(Some(false));
+    }
     if segment.is_max_timestamp_verified() {
         Ok(Some(true))
     } else {

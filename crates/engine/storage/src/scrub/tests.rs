@@ -3,6 +3,7 @@
 mod holes;
 mod sweep;
 
+use std::io::IoSlice;
 use std::path::PathBuf;
 
 use bytes::Bytes;
@@ -11,7 +12,7 @@ use model::{BatchBuilder, BrokerId, LeaderEpoch, Uuid};
 use timebase::Monotonic;
 
 use super::*;
-use crate::fs::Fs;
+use crate::fs::{Fs, Open};
 use crate::log::LogConfig;
 use crate::log::tests::batches::BatchOf;
 use crate::log_manager::{LogManagerOptions, Random};
@@ -272,6 +273,32 @@ fn a_retry_is_acknowledged_only_while_the_log_has_its_first_copy() {
         assert_eq!([0, 1, 2, 3].map(send), expected(OutOfOrderSequenceNumber));
         repair(&replica.log, Offset(0), &mut |_| Ok(None), &Fixed).unwrap();
         assert_eq!([0, 1, 2, 3].map(send), expected(OutOfOrderSequenceNumber));
+    }
+}
+
+#[test]
+fn retention_does_not_judge_lost_records_by_the_intact_ones() {
+    let retention_ms = LogConfig::default().retention_ms;
+    let lost_at = NOW.0 + retention_ms;
+    for kept_batches in [0, 3] {
+        let Replica { fs, .. } = Replica::new();
+        let fs = fs.crash(1);
+        fs.set_time(Millis(lost_at));
+        let path = Path::new("/a/t-0/00000000000000000000.log");
+        let kept: Vec<u8> = (0..kept_batches).flat_map(|index| batch(2 * index, 3)).collect();
+        fs.remove_file(path).unwrap();
+        fs.remove_file(&path.with_extension("timeindex")).unwrap();
+        if !kept.is_empty() {
+            fs.open(path, Open::CreateNew).unwrap().write_at(&[IoSlice::new(&kept)], 0).unwrap();
+        }
+        let replica = Replica::open(fs);
+        assert_eq!(replica.scrub(), [(2 * kept_batches, 12)]);
+        let start_at = |now_ms| {
+            let mut log = replica.log.lock().unwrap();
+            log.enforce_retention(Offset(12), Millis(now_ms)).unwrap();
+            log.log_start_offset().0
+        };
+        assert_eq!([lost_at + 1, lost_at + retention_ms + 1].map(start_at), [0, 12], "{kept_batches}");
     }
 }
 
