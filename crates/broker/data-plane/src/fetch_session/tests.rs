@@ -327,7 +327,7 @@ fn a_report_counts_only_for_the_latest_fetch_of_a_follower() {
 fn follower_gets_the_offsets_again_in_a_new_leader_epoch() {
     let cache = cache_of(1);
     scan(&open(&cache, 1), |_| idle(3));
-    let listed = [(key(0), FetchParams { current_leader_epoch: 1, durable_end: Offset(3), ..params(3) })];
-    assert_eq!(scan(&next(&cache, 1, &listed), |_| idle(3)), [(0, true)]);
-    assert_eq!(scan(&next(&cache, 2, &listed), |_| idle(3)), [(0, false)]);
+    let at = |end| [(key(0), FetchParams { current_leader_epoch: 1, durable_end: Offset(3), ..params(end) })];
+    assert_eq!(scan(&next(&cache, 1, &at(3)), |_| idle(3)), [(0, true)]);
+    assert_eq!(scan(&next(&cache, 2, &at(4)), |_| idle(3)), [(0, false)]);
 }
