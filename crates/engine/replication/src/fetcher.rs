@@ -163,7 +163,7 @@ impl<E: LeaderEndpoint> Fetcher<E> {
                 Command::Leave(key) => self.forget(key),
                 Command::LogStartsStored { keys, has_failed } => {
                     self.log_starts.is_storing = false;
-                    // The log directory has logged a failure. The leader repeats its offsets if a fetch omits the partition meanwhile.
+                    // The log directory has logged a failure. The leader repeats its offsets when the partition rejoins the session.
                     keys.into_iter()
                         .for_each(|key| if has_failed { self.delay(key) } else { self.dirty.push(key) });
                 }

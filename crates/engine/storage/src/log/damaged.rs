@@ -46,7 +46,7 @@ impl Log {
     /// Checks that the log still has the batch that `retry` repeats, which ended at `offset`. The producer state can list one that is lost.
     ///
     /// # Errors
-    /// `Damaged` until its repair has failed. After that the retry is out of order, so that the producer sends its records in a new epoch.
+    /// `Damaged` until its repair has failed. After that the retry is out of order, so the producer sends its records again or reports the error.
     pub(super) fn check_first_copy(&self, retry: &BatchHeader, offset: Offset) -> Result<(), AppendError> {
         let holding = self.stored.as_ref().and_then(|it| it.segments.get(it.segment_of(offset)));
         let Some(segment) = holding.filter(|it| it.base_offset.max(self.log_start_offset) <= offset) else {
