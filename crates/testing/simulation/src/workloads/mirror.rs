@@ -55,6 +55,8 @@ struct Clusters {
     has_interrupted_alignment: Cell<bool>,
     /// A batch that is retried through a failover may then be in both clusters.
     has_forwarded: Cell<bool>,
+    /// The roles changed during a commit of the group, which may then have reached the first cluster as a mirror.
+    has_late_commit: Cell<bool>,
     /// The cluster whose producers pause for a promotion.
     quiet_side: Cell<Option<usize>>,
     copies_schemas: bool,
@@ -83,6 +85,7 @@ pub(super) async fn prepare(world: Rc<World>) -> Workload {
         verbs: Cell::new(0),
         has_interrupted_alignment: Cell::new(false),
         has_forwarded: Cell::new(false),
+        has_late_commit: Cell::new(false),
         quiet_side: Cell::new(None),
         acknowledged: RefCell::default(),
         uncommitted: RefCell::default(),

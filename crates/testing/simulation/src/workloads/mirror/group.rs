@@ -18,6 +18,13 @@ async fn committed(cluster: &Cluster) -> Result<Option<i64>, ClientError> {
     Ok(groups::find_offset(&all, TOPIC, 0).map(|found| found.offset))
 }
 
+async fn delete(cluster: &Cluster) -> Result<(), ClientError> {
+    match groups::delete(cluster, &[TOPIC]).await.remove(0).1 {
+        Err(error) if error.code() == Some(ErrorCode::GroupIdNotFound) => Ok(()),
+        other => other,
+    }
+}
+
 /// Follows the first partition until the clusters first change roles. A commit that reached the mirror would end the copying of its offset.
 pub(super) async fn run(clusters: &Clusters) {
     let (source, target) = (clusters.client(0), clusters.client(1));
@@ -27,6 +34,7 @@ pub(super) async fn run(clusters: &Clusters) {
         if let Err(error) = commit(&source.cluster(), end.unwrap_or(0)).await {
             source.recover("a commit in the source", &error).await;
         }
+        clusters.has_late_commit.set(clusters.world.has_changed_roles.get());
         if let Err(error) = check_not_ahead(clusters, &target.cluster()).await {
             target.recover("reading the mirrored offset", &error).await;
         }
@@ -52,6 +60,10 @@ async fn check_not_ahead(clusters: &Clusters, target: &Cluster) -> Result<(), Cl
 
 /// Commits `offset` in the source, and waits until the other cluster has it.
 pub(super) async fn check_copy(clusters: &Clusters, source: usize, offset: i64) {
+    if source == 1 && clusters.has_late_commit.get() {
+        // This makes the mirror copy the offset again.
+        clusters.client(0).retry(async |cluster| delete(cluster).await).await;
+    }
     clusters.client(source).retry(async |cluster| commit(cluster, offset).await).await;
     let is_copied = async || match committed(&clusters.client(1 - source).cluster()).await {
         Ok(found) if found == Some(offset) => Ok(()),
