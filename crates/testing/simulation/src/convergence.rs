@@ -11,6 +11,7 @@ use model::BrokerId;
 
 use crate::clients::{check_epoch, connect, fetch, metrics};
 use crate::ledger::{Fetched, Ledger, Policy};
+use crate::workloads::queue;
 use crate::world::{World, eventually};
 
 /// Far more than the connections between five nodes, with those that faults have left half open.
@@ -71,12 +72,12 @@ pub(crate) fn is_whole(partition: &Partition) -> bool {
     partition.leader.is_some() && partition.isr.len() == partition.replicas.len()
 }
 
-/// Returns what the health checks report as failed.
+/// Returns what the health checks report as failed, unless a workload explains it.
 pub(crate) async fn problems(cluster: &Cluster) -> Result<Vec<Finding>, ClientError> {
     let snapshot = Box::pin(Snapshot::collect(cluster, cluster, Duration::from_secs(3))).await?;
     Ok(health::evaluate(&snapshot)
         .into_iter()
-        .filter(|finding| finding.severity != Severity::Warning)
+        .filter(|finding| finding.severity != Severity::Warning && !queue::explains(finding))
         .collect())
 }
 
