@@ -12,6 +12,7 @@ use std::io::{self, IoSlice};
 use std::os::fd::BorrowedFd;
 use std::path::Path;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use model::Millis;
 use parking_lot::Mutex;
@@ -233,6 +234,7 @@ impl Fs for SimFs {
         Ok(Arc::new(SimFile {
             fs: Self { cache, ..self.clone() },
             node,
+            known_failures: AtomicU64::new(self.disk.lock().failed_file_system_syncs),
             _descriptor: self.cache.descriptor(),
         }))
     }
@@ -310,6 +312,8 @@ impl Fs for SimFs {
 struct SimFile {
     fs: SimFs,
     node: NodeId,
+    /// The disk's `failed_file_system_syncs` when this file was opened, or when it last reported one.
+    known_failures: AtomicU64,
     _descriptor: Descriptor,
 }
 
@@ -416,13 +420,20 @@ impl File for SimFile {
     fn sync_file_system(&self) -> io::Result<()> {
         refuse("sync_file_system");
         let result = self.fs.change(Operation::Sync, |disk| {
-            if std::mem::take(&mut disk.has_unreported_error) {
+            let has_missed_failure =
+                self.known_failures.load(Ordering::Relaxed) != disk.failed_file_system_syncs;
+            if std::mem::take(&mut disk.has_unreported_error) || has_missed_failure {
                 return Err(Errno::IO.into());
             }
             disk.sync_all();
             Ok(())
         });
-        result.inspect_err(|_| self.fs.disk.lock().fail_write_back())
+        result.inspect_err(|_| {
+            let mut disk = self.fs.disk.lock();
+            disk.fail_write_back();
+            disk.failed_file_system_syncs += 1;
+            self.known_failures.store(disk.failed_file_system_syncs, Ordering::Relaxed);
+        })
     }
 
     fn file_system_id(&self) -> Option<u64> {

@@ -32,6 +32,8 @@ pub(super) struct SimDisk {
     pub(super) file_system_sync_min: Option<usize>,
     /// A file's sync has failed. As on Linux, the next sync of the file system reports that too.
     pub(super) has_unreported_error: bool,
+    /// As on Linux, every file that was open during such a failure reports it once, in its own next sync of the file system.
+    pub(super) failed_file_system_syncs: u64,
     pub(super) is_cold: bool,
     /// The number of reads until one fails.
     pub(super) reads_until_failure: Option<u64>,
@@ -101,6 +103,7 @@ impl SimDisk {
             descriptor_limit: None,
             file_system_sync_min: None,
             has_unreported_error: false,
+            failed_file_system_syncs: 0,
             is_cold: false,
             reads_until_failure: None,
             views: 0,

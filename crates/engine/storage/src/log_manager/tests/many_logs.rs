@@ -39,6 +39,19 @@ fn logs_are_written_recovered_and_closed_within_few_descriptors_and_syncs() {
 }
 
 #[test]
+fn a_failed_sync_of_the_file_system_reaches_each_log_directory_on_it() {
+    let fs = SimFs::new();
+    fs.set_file_system_sync_min(1);
+    let logs = open(&fs, &["/a", "/b"]);
+    (0..4).for_each(|number| append(&create(&logs, &partition("orders", number), 7)));
+    fs.fail_sync(0, platform::Errno::IO);
+    assert!(logs.dirs()[0].flusher().file_system().unwrap().sync().is_err());
+    logs.close(1);
+    assert!(logs.dirs()[1].is_offline(), "the failure has dropped its unsynced data too");
+    assert!(!open(&fs.only_synced(), &["/a", "/b"]).dirs()[1].was_clean());
+}
+
+#[test]
 fn an_idle_log_is_not_visited_until_it_changes() {
     let fs = SimFs::new();
     let logs = open(&fs, &["/a"]);
