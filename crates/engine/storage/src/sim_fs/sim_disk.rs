@@ -32,7 +32,7 @@ pub(super) struct SimDisk {
     pub(super) file_system_sync_min: Option<usize>,
     /// A file's sync has failed. As on Linux, the next sync of the file system reports that too.
     pub(super) has_unreported_error: bool,
-    /// As on Linux, every file that was open during such a failure reports it once, in its own next sync of the file system.
+    /// The number of failed `syncfs` calls. As on Linux, each descriptor that was open at a failure gets the error from its next `syncfs`.
     pub(super) failed_file_system_syncs: u64,
     pub(super) is_cold: bool,
     /// The number of reads until one fails.
