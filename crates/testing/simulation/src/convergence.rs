@@ -6,13 +6,13 @@ use client::admin::offsets::{self, OffsetSpec, Wanted};
 use client::admin::partitions;
 use client::{ClientError, Cluster, Metadata, Partition, Topics};
 use futures_util::future::join_all;
-use health::{Finding, Severity, Snapshot};
+use health::{Finding, Severity, Snapshot, checks};
 use model::BrokerId;
 
 use crate::clients::{check_epoch, connect, fetch, metrics};
+use crate::history;
 use crate::ledger::{Fetched, Ledger, Policy};
-use crate::workloads::queue;
-use crate::world::{World, eventually};
+use crate::world::{DEAD_LETTERS, World, eventually};
 
 /// Far more than the connections between five nodes, with those that faults have left half open.
 const SOCKETS_MAX: usize = 300;
@@ -72,13 +72,21 @@ pub(crate) fn is_whole(partition: &Partition) -> bool {
     partition.leader.is_some() && partition.isr.len() == partition.replicas.len()
 }
 
-/// Returns what the health checks report as failed, unless a workload explains it.
+/// Returns what the health checks report as failed, except for expected drops of dead letters.
 pub(crate) async fn problems(cluster: &Cluster) -> Result<Vec<Finding>, ClientError> {
     let snapshot = Box::pin(Snapshot::collect(cluster, cluster, Duration::from_secs(3))).await?;
     Ok(health::evaluate(&snapshot)
         .into_iter()
-        .filter(|finding| finding.severity != Severity::Warning && !queue::explains(finding))
+        .filter(|finding| finding.severity != Severity::Warning && !is_expected_drop(finding))
         .collect())
+}
+
+/// Returns whether the finding reports letters that were dropped because their topic had to wait for an operator's election.
+/// That finding lasts ten minutes, and the queue workload accounts for each drop.
+fn is_expected_drop(finding: &Finding) -> bool {
+    let is_of_letters = |line: &String| history::field(line, "topic") == DEAD_LETTERS;
+    finding.check == checks::DEAD_LETTERS_DROPPED.name
+        && history::lines_with("unclean leader election").iter().any(is_of_letters)
 }
 
 /// Reads every replica of every checked topic in full.

@@ -12,7 +12,7 @@ mod metadata;
 mod mirror;
 mod offsets;
 mod ownership;
-pub(crate) mod queue;
+mod queue;
 mod quorum;
 mod records;
 mod reused_name;

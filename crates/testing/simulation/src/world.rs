@@ -23,6 +23,8 @@ use crate::plan::{Plan, Settings};
 use crate::random::{millis, one_in, pause, pick};
 
 pub(crate) const COMPACTION_DEADLINE_MS: &str = "3000";
+/// The dead-letter topic of the queue workload.
+pub(crate) const DEAD_LETTERS: &str = "dlq.jobs";
 const WRITES_WAIT_MAX: Duration = Duration::from_secs(6);
 
 pub(crate) struct World {

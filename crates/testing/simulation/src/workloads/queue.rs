@@ -9,7 +9,6 @@ use client::admin::offsets::{self, OffsetSpec, Wanted};
 use client::share::Acknowledgement::{self, Accept, Reject, Release};
 use client::{ClientError, Reader, ReaderOptions, Record, ShareConsumer};
 use futures_util::future::join_all;
-use health::{Finding, checks};
 use tracing::debug;
 
 use super::groups::{Received, receive, receive_all};
@@ -20,10 +19,9 @@ use crate::history;
 use crate::ledger::{Ledger, Policy};
 use crate::plan::{Settings, settings};
 use crate::random::{millis, one_in, pause, pick};
-use crate::world::{World, eventually};
+use crate::world::{DEAD_LETTERS, World, eventually};
 
 const GROUP: &str = "workers";
-const DEAD_LETTERS: &str = "dlq.jobs";
 
 /// A job's partition and offset.
 type Position = (i64, i64);
@@ -120,14 +118,6 @@ async fn work(member: &mut ShareConsumer, ledger: &Ledger, progress: &Progress) 
         assert!(earlier.is_none(), "job {id} was completed with {earlier:?}, and again with {kind:?}");
     }
     Ok(())
-}
-
-/// Returns whether the finding reports letters that were dropped because their topic had to wait for an operator's election.
-/// That finding lasts ten minutes, and [`check_letters`] accounts for each drop.
-pub(crate) fn explains(finding: &Finding) -> bool {
-    let is_of_letters = |line: &String| history::field(line, "topic") == DEAD_LETTERS;
-    finding.check == checks::DEAD_LETTERS_DROPPED.name
-        && history::lines_with("unclean leader election").iter().any(is_of_letters)
 }
 
 async fn check_letters(world: &World, progress: &Progress) -> Result<(), String> {
