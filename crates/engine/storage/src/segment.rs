@@ -196,10 +196,10 @@ impl Segment {
     /// lookups scan a little further.
     pub(crate) fn add(&mut self, header: &BatchHeader, interval_bytes: i32) {
         let mut max = self.max_timestamp().unwrap_or(MaxTimestamp::none(self.base_offset));
-        max.raise(MaxTimestamp::of(header));
         if let Some(unverified) = &mut self.unverified {
-            unverified.add(self.size, MaxTimestamp::of(header));
+            unverified.add(self.size, MaxTimestamp::of(header), max);
         }
+        max.raise(MaxTimestamp::of(header));
         self.max_timestamp = Some(max);
         if self.size == 0 {
             self.first_timestamp = Some(header.max_timestamp);
@@ -413,7 +413,7 @@ impl Segment {
         Ok(last)
     }
 
-    /// Writes the final and all buffered entries to the index files. Returns the files to sync.
+    /// Writes the final and all buffered entries to the index files, in the order of [`Self::write_out`]. Returns the files to sync.
     pub(crate) fn seal(&mut self) -> Result<Vec<Arc<dyn File>>, StorageError> {
         self.maybe_store_max_timestamp();
         let max = self.max_timestamp()?;
@@ -421,7 +421,7 @@ impl Segment {
             if max.timestamp > NO_TIMESTAMP {
                 self.time_index.maybe_push(max)?;
             }
-            let mut files = vec![self.index.seal()?, self.time_index.seal()?];
+            let mut files = vec![self.time_index.seal()?, self.index.seal()?];
             files.extend(self.txn_index.file()?);
             Ok(files)
         })();

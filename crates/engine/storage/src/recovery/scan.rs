@@ -104,6 +104,8 @@ impl Recovery<'_> {
         // The end offset of the previous batch, if it was read.
         let mut before = (position == 0).then_some(end);
         let mut epoch = LeaderEpoch::NONE;
+        // A power loss can keep the offset index's last entries, and lose those of the time index.
+        let mut may_lack_times = self.plan.method == Method::VerifyTail;
         while let Some(mut header) = check.next(segment.size)? {
             if header.partition_leader_epoch != epoch {
                 epoch = self.restore_epoch(segment, &header)?;
@@ -121,6 +123,9 @@ impl Recovery<'_> {
                 note_batch(epochs, &self.stored_epochs, end, &header);
             }
             check.gaps = self.allows_gap_at(header.next_offset());
+            // An intact time index covers the batch that the offset index names.
+            may_lack_times |=
+                segment.size == position && header.max_timestamp > segment.max_timestamp()?.timestamp;
             segment.add(&header, self.config.index_interval_bytes);
             end = header.next_offset();
             if end > self.plan.trusted_below {
@@ -140,6 +145,10 @@ impl Recovery<'_> {
                 return Err(segment.missing_batches(end));
             }
             self.cut_tail(segment, end, file_len, stopped_at)?;
+        }
+        // The new entries must not reach the disk unverified, because the next process would believe them.
+        if may_lack_times && position > 0 {
+            while !segment.step_max_timestamp()? {}
         }
         Ok(end)
     }

@@ -30,17 +30,20 @@ pub(super) struct Unverified {
     /// The batches that may have a larger timestamp than `max`.
     positions: Range<u64>,
     max: MaxTimestamp,
+    /// The time index's last entry before the first batch was added. Later entries rest on this one, so they prove nothing.
+    claimed: Option<MaxTimestamp>,
     /// The time index and the file have been consulted.
     has_begun: bool,
 }
 
 impl Unverified {
     pub(super) fn new(base_offset: Offset, bytes: u64) -> Self {
-        Self { positions: 0..bytes, max: MaxTimestamp::none(base_offset), has_begun: false }
+        Self { positions: 0..bytes, max: MaxTimestamp::none(base_offset), claimed: None, has_begun: false }
     }
 
-    /// Accounts for the segment's new last batch.
-    pub(super) fn add(&mut self, position: u64, batch: MaxTimestamp) {
+    /// Accounts for the segment's new last batch. `claimed` is the segment's largest timestamp without it.
+    pub(super) fn add(&mut self, position: u64, batch: MaxTimestamp, claimed: MaxTimestamp) {
+        self.claimed.get_or_insert(claimed);
         self.positions.end = self.positions.end.min(position);
         self.max.raise(batch);
     }
@@ -69,39 +72,57 @@ impl Segment {
     pub(crate) fn step_max_timestamp(&mut self) -> Result<bool, StorageError> {
         let Some(mut rest) = self.unverified.clone() else { return Ok(true) };
         rest.positions.end = rest.positions.end.min(self.size);
+        let (mut found, mut is_complete) = (MaxTimestamp::none(self.base_offset), true);
         if !std::mem::replace(&mut rest.has_begun, true) {
-            self.skip_known_batches(&mut rest)?;
+            found = self.skip_known_batches(&mut rest)?.unwrap_or(found);
         }
         let (file, path, Range { start, end }) = (self.file()?, self.path(), rest.positions.clone());
         let mut scan = self.scan(&*file, &path, start, end).in_long_chunks();
-        while let Some((position, header)) = scan.next()? {
-            rest.advance(position + header.size() as u64, MaxTimestamp::of(&header));
-            if position > start + STEP_BYTES {
-                self.unverified = Some(rest);
-                return Ok(false);
-            }
+        while is_complete && let Some((position, header)) = scan.next()? {
+            found.raise(MaxTimestamp::of(&header));
+            rest.advance(position + header.size() as u64, found);
+            is_complete = position <= start + STEP_BYTES;
         }
-        (self.max_timestamp, self.unverified) = (Some(rest.max), None);
-        Ok(true)
+        if rest.claimed.is_some_and(|claimed| found.timestamp > claimed.timestamp) {
+            self.correct_time_index(found)?;
+        }
+        if is_complete {
+            (self.max_timestamp, self.unverified) = (Some(rest.max), None);
+        } else {
+            self.unverified = Some(rest);
+        }
+        Ok(is_complete)
     }
 
-    fn skip_known_batches(&self, rest: &mut Unverified) -> Result<(), StorageError> {
-        if self.size > STEP_BYTES
-            && let Some((end, max)) = self.load_max_timestamp()
-        {
+    /// Accounts for a timestamp whose entry the time index had lost before further batches were added.
+    ///
+    /// If that is time 900 at offset 10, a new entry for time 500 at offset 40 would make a lookup of time 600 miss offset 10.
+    fn correct_time_index(&mut self, lost: MaxTimestamp) -> Result<(), StorageError> {
+        self.max_timestamp.iter_mut().for_each(|max| max.raise(lost));
+        let corrected = self.time_index.entry_before(lost.timestamp).and_then(|entry| match entry {
+            Some(wrong) if wrong.offset > lost.offset => self.time_index.truncate_to(lost.offset),
+            _ => Ok(()),
+        });
+        corrected.map_err(|error| self.failed(error))
+    }
+
+    /// Returns the largest timestamp in the file, if there is a valid one.
+    fn skip_known_batches(&self, rest: &mut Unverified) -> Result<Option<MaxTimestamp>, StorageError> {
+        let stored = if self.size > STEP_BYTES { self.load_max_timestamp() } else { None };
+        if let Some((end, max)) = stored {
             rest.advance(end, max);
             if rest.positions.is_empty() && self.damage.is_empty() {
-                return Ok(());
+                return Ok(Some(max));
             }
         }
-        let claimed = self.max_timestamp()?;
+        let claimed = rest.claimed.map_or_else(|| self.max_timestamp(), Ok)?;
         match self.batch_with(claimed)? {
             Some(batch) => rest.advance(batch.position, claimed),
             // Only the time index knows the timestamps of damaged batches.
             None if !self.damage.is_empty() => rest.max.raise(claimed),
             None => {}
         }
-        Ok(())
+        Ok(stored.map(|(_, max)| max))
     }
 
     /// Returns the end position and the largest timestamp of the batches that the file describes, if it is valid.

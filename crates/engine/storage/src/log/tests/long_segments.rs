@@ -180,3 +180,63 @@ fn a_lookup_does_not_return_a_record_that_was_removed_between_its_steps() {
         assert_eq!(find(&fs, &mut log, lookup), expected);
     }
 }
+
+/// Returns a disk whose only segment has lost all but the first entries of its time index.
+fn with_short_time_index(entries: u64) -> SimFs {
+    let (fs, mut log) = filled(40);
+    log.close_clean().unwrap();
+    fs.open(Path::new(TIME_INDEX), Open::Write).unwrap().set_len(entries * 12).unwrap();
+    fs.sync_all();
+    fs
+}
+
+/// Checks a log that was filled up to `end`, as it is and after a restart.
+fn assert_knows_the_record_ahead(fs: &SimFs, mut log: Log, end: i64) {
+    for _ in 0..2 {
+        assert_eq!(find(fs, &mut log, TimeLookup::at_or_after(AHEAD.1 - 1)), Some(AHEAD.0));
+        assert_eq!(find(fs, &mut log, TimeLookup::of_max_timestamp()), Some(AHEAD.0));
+        assert_eq!(retain(fs, &mut log, AHEAD.1), 0);
+        log.close_clean().unwrap();
+        log = reopen(fs, end);
+    }
+}
+
+#[test]
+fn later_batches_do_not_vouch_for_the_entries_that_the_active_time_index_has_lost() {
+    for (entries, is_clean) in [(0, true), (3, true), (0, false), (3, false)] {
+        let fs = with_short_time_index(entries);
+        let mut log = open(&fs, &config(), hint(Offset(40), Offset(0), is_clean));
+        fill(&mut log, 50);
+        log.close_clean().unwrap();
+        assert_knows_the_record_ahead(&fs, reopen(&fs, 50), 50);
+    }
+}
+
+#[test]
+fn a_time_index_is_corrected_if_its_loss_shows_only_after_further_appends() {
+    // Only the longer segment has a stored timestamp.
+    for (end, is_clean) in [(20, true), (20, false), (200, true)] {
+        let (fs, mut log) = filled(end);
+        // The last batch is older than the entries that remain, so it does not reveal the loss.
+        append(&mut log, 900);
+        log.close_clean().unwrap();
+        fs.open(Path::new(TIME_INDEX), Open::Write).unwrap().set_len(3 * 12).unwrap();
+        let mut log = open(&fs, &config(), hint(Offset(end + 1), Offset(0), is_clean));
+        fill(&mut log, end + 10);
+        assert_eq!(find(&fs, &mut log, TimeLookup::at_or_after(AHEAD.1)), Some(AHEAD.0));
+        assert_knows_the_record_ahead(&fs, log, end + 10);
+    }
+}
+
+#[test]
+fn a_power_cut_that_shortens_the_time_index_of_a_sealed_segment_changes_no_result() {
+    let (fs, mut log) = filled(20);
+    append(&mut log, 900);
+    fill(&mut log, 30);
+    log.roll(Offset(30), NOW).unwrap();
+    fill(&mut log, 31);
+    fs.open(Path::new(TIME_INDEX), Open::Write).unwrap().set_len(3 * 12).unwrap();
+    fs.sync_all();
+    let fs = fs.only_synced();
+    assert_knows_the_record_ahead(&fs, open(&fs, &config(), hint(Offset(21), Offset(0), false)), 31);
+}
