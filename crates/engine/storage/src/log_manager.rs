@@ -436,4 +436,4 @@ fn parse_dir_name(name: &str) -> Option<TopicPartition> {
 }
 
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;

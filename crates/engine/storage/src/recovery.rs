@@ -132,7 +132,7 @@ pub(crate) fn load(
     }
     let plan = Plan::of(&facts, config, None);
     let attempt = Recovery::new(location, config, plan, journaled, now).run(&files, segments);
-    let mut loaded = match find_anomaly(&plan, &attempt) {
+    let mut loaded = match find_anomaly(&facts, &plan, config, &attempt) {
         None => attempt?,
         Some(anomaly) => {
             drop(attempt);
@@ -148,9 +148,17 @@ pub(crate) fn load(
 }
 
 /// Checks the result of a plan that took something on trust.
-fn find_anomaly(plan: &Plan, attempt: &Result<Loaded, StorageError>) -> Option<Anomaly> {
+fn find_anomaly(
+    facts: &Facts,
+    plan: &Plan,
+    config: &LogConfig,
+    attempt: &Result<Loaded, StorageError>,
+) -> Option<Anomaly> {
     match attempt {
         _ if plan.method == Method::Rebuild => None,
+        Ok(loaded) if let Some(next) = loaded.segment_after_loss(facts, plan, config) => {
+            Some(Anomaly::LostBefore(next))
+        }
         Ok(loaded) if loaded.contradicts_checkpoints(plan) => Some(Anomaly::WrongOffsets),
         Ok(loaded) => (loaded.matches_digest(plan) == Some(false)).then_some(Anomaly::WrongDigest),
         Err(StorageError::Corrupt { .. }) => Some(Anomaly::Unreadable),
@@ -175,6 +183,30 @@ impl Loaded {
             files: None,
             report: RecoveryReport { log_end_offset: start, ..report },
         }
+    }
+
+    /// Returns the base offset of the last segment whose predecessor is lost, where the checkpoints are too old to show that.
+    ///
+    /// A kill tears no roll, so segments adjoin after the recovery point too. With segments at 0, 100 and 200 and a recovery point of 20,
+    /// a hole from 100 to 199 is therefore not a gap that was copied from a compacted log.
+    fn segment_after_loss(&self, facts: &Facts, plan: &Plan, config: &LogConfig) -> Option<Offset> {
+        let segments =
+            &self.files.as_ref().filter(|_| plan.method == Method::Resume && plan.knows_holes)?.segments;
+        let is_lost = |[segment, next]: &&[Segment; 2], gaps: PendingGaps| {
+            let next = next.base_offset;
+            // A gap that no index can span is the exception; see `Log::base_of_new_segment`.
+            let is_loss = |end: Offset| end < next && gaps.to.0 - end.0 <= i64::from(i32::MAX);
+            gaps.from < next
+                && next <= gaps.to
+                && !plan.limits.allows_hole_before(next)
+                && segment.end_before(next).is_ok_and(is_loss)
+        };
+        let hole = self.gaps.and_then(|gaps| segments.array_windows().rev().find(|pair| is_lost(pair, gaps)));
+        let first = segments.first()?.base_offset;
+        let lacks_beginning = config.tiered.is_none()
+            && !plan.limits.allows_hole_before(first)
+            && facts.journaled_from.is_some_and(|from| from < first);
+        hole.map(|[_, next]| next.base_offset).or(lacks_beginning.then_some(first))
     }
 
     fn contradicts_checkpoints(&self, plan: &Plan) -> bool {
@@ -206,7 +238,7 @@ impl Loaded {
             Anomaly::WrongDigest => {
                 !config.cleanup_policy.compact && self.matches_digest(first) != Some(false)
             }
-            Anomaly::WrongOffsets => false,
+            Anomaly::WrongOffsets | Anomaly::LostBefore(_) => false,
         }
     }
 }

@@ -31,17 +31,11 @@ impl Log {
     ///
     /// `is_recorded` means that recovery knew this limit. Then only holes within the pending gaps are accepted: if
     /// those span 200 to 300, a hole before the segment at 250 raises the limit to 250, and one before the segment at
-    /// 100 does not raise it. Otherwise all holes up to `contiguous_from` are accepted.
+    /// 100 does not raise it. Otherwise all existing holes up to `contiguous_from` are accepted, which reads the end of every segment once.
     pub(super) fn accept_unrecorded_holes(&mut self, is_recorded: bool) {
         let from = match self.pending_gaps {
             Some(gaps) if is_recorded => gaps.from,
             None if is_recorded => return,
-            // Assume holes instead of reading the end of every segment, which is slow. Without compaction,
-            // `contiguous_from` still reveals a loss among the records that are appended later.
-            _ if !self.config.cleanup_policy.compact => {
-                self.declared_limits.segments_adjoin_from = self.gap_limits().contiguous_from;
-                return;
-            }
             _ => self.log_start_offset,
         };
         let (to, segments) =

@@ -3,7 +3,7 @@ mod crash_points;
 mod deletions;
 mod failing;
 mod gaps;
-mod journal;
+pub(crate) mod journal;
 mod left_behind;
 mod many_logs;
 mod missing_hints;

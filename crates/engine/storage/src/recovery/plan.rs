@@ -3,7 +3,7 @@
 //! | files | last stop | method | taken on trust | verified |
 //! |---|---|---|---|---|
 //! | original | clean | `Reopen` | everything | the headers after the last index entry |
-//! | original | the process died | `Resume` | everything that was written | those headers, and the last batch |
+//! | original | the process died | `Resume` | everything that was written | those headers, the last batch, and that the newest segments adjoin |
 //! | original | the machine died | `VerifyTail` | everything below the recovery point | all later batches |
 //! | original, and one of those methods met an [`Anomaly`] | any | `Rebuild` | nothing | all batches |
 //! | a copy | not clean | `Rebuild` | nothing | all batches |
@@ -59,6 +59,8 @@ pub(super) enum Anomaly {
     WrongDigest,
     /// The log's offsets contradict the checkpoints.
     WrongOffsets,
+    /// Only the process died, but the batches before the segment at this offset are missing.
+    LostBefore(Offset),
 }
 
 /// All decisions of one recovery.
@@ -106,7 +108,12 @@ impl Plan {
         };
         let recovery_point = facts.recovery_point.filter(|_| !is_copy);
         let is_closed = facts.stop == Stop::Clean && !is_copy;
-        let durable_below = if is_closed { END } else { durable_below(facts) };
+        let durable_below = match anomaly {
+            _ if is_closed => END,
+            // No write was torn, so the loss is damage, and the later segments are kept.
+            Some(Anomaly::LostBefore(next)) => durable_below(facts).max(next),
+            _ => durable_below(facts),
+        };
         let copy_adjoins_from = if is_copy { copy_adjoins_from(facts, config) } else { END };
         // An only replica reports its holes instead, and serves the rest.
         let repairs_holes = copy_adjoins_from < END && facts.redundancy != Redundancy::OnlyReplica;

@@ -154,7 +154,7 @@ impl World {
 }
 
 /// Simulates a reboot, which gives the kernel a new boot ID.
-pub(super) fn boot(fs: &SimFs, number: u64) {
+pub(crate) fn boot(fs: &SimFs, number: u64) {
     let path = Path::new(platform::host::BOOT_ID_PATH);
     fs.create_dir_all(path.parent().unwrap()).unwrap();
     let file = fs.open(path, Open::CreateNew).or_else(|_| fs.open(path, Open::Write)).unwrap();
