@@ -99,7 +99,9 @@ async fn revive_partitions(world: Rc<World>) {
             let is_new = is_new(&topic.name);
             for partition in topic.partitions.iter().filter(|partition| partition.leader.is_none()) {
                 // Without eligible leader replicas, or after a change of that feature, no replica may be known to be complete.
-                let lacks_candidates = world.toggles_features.get() && partition.isr.is_empty();
+                // The ISR then keeps its last member, even if that has lost its disk.
+                let lacks_candidates =
+                    world.toggles_features.get() && (partition.isr.is_empty() || world.has_lost_disk.get());
                 if lacks_candidates || is_new && world.has_lost_disk.get() {
                     to_elect.push((topic.name.to_string(), partition.index));
                 }

@@ -57,6 +57,8 @@ struct Clusters {
     has_forwarded: Cell<bool>,
     /// The roles changed during a commit of the group, which may then have reached the first cluster as a mirror.
     has_late_commit: Cell<bool>,
+    /// The command of a promotion has timed out, and the broker may still be carrying it out.
+    has_late_promotion: Cell<bool>,
     /// The cluster whose producers pause for a promotion.
     quiet_side: Cell<Option<usize>>,
     copies_schemas: bool,
@@ -86,6 +88,7 @@ pub(super) async fn prepare(world: Rc<World>) -> Workload {
         has_interrupted_alignment: Cell::new(false),
         has_forwarded: Cell::new(false),
         has_late_commit: Cell::new(false),
+        has_late_promotion: Cell::new(false),
         quiet_side: Cell::new(None),
         acknowledged: RefCell::default(),
         uncommitted: RefCell::default(),
@@ -100,6 +103,7 @@ pub(super) async fn prepare(world: Rc<World>) -> Workload {
     }
     let application = OptionFuture::from((!one_in(3)).then(|| Application::prepare(&clusters))).await;
     operator::create(&clusters).await;
+    tokio::task::spawn_local(operator::resync_after_elections(Rc::clone(&clusters.world)));
     Box::pin(async move {
         let producers = join_all([0, 1].map(|side| producers::run(&clusters, side)));
         let trims = OptionFuture::from(trims.then(|| operator::trim(&clusters)));

@@ -1,5 +1,8 @@
 //! The operator. A change whose response is lost may still take effect, so each decision follows from what the clusters report.
 
+use std::rc::Rc;
+use std::time::Duration;
+
 use client::admin::acls;
 use client::admin::configs::{self, Resource, ResourceKind};
 use client::admin::mirrors::{self, Action, Change, Connection, Verify};
@@ -8,18 +11,22 @@ use client::admin::topics;
 use client::{ClientError, Cluster, Target};
 use model::BatchBuilder;
 use protocol::messages::create_acls::AclCreation;
+use tokio::time::sleep;
 use tracing::info;
 
 use super::{Clusters, PARTITIONS, TOPIC, schemas};
 use crate::clients::{PRODUCE_VERSION, connect, produce, produce_request, push};
+use crate::history;
 use crate::plan::{BROKER_PORT, host, join, settings};
 use crate::random::{millis, one_in, pause, pick};
-use crate::world::eventually;
+use crate::world::{World, eventually};
 
 const MIRROR: &str = "pair";
 
 /// A promotion's command waits for checks.
 const COMMAND_TIME_MS: u64 = 10_000;
+/// Longer than all those checks and the following calls can take together.
+const PROMOTION_TIME_MAX: Duration = Duration::from_secs(40);
 
 async fn send(clusters: &Clusters, side: usize, action: Action, dry_run: bool) -> Result<(), ClientError> {
     let is_slow = matches!(action, Action::Promote { .. });
@@ -31,6 +38,8 @@ async fn send(clusters: &Clusters, side: usize, action: Action, dry_run: bool) -
     let change = Change { mirror: MIRROR.to_owned(), action, patterns: Vec::new(), dry_run };
     let result = mirrors::change(&cluster, &change).await;
     info!(dry_run, "cluster {side}: {:?}: {result:?}", change.action);
+    let has_timed_out = matches!(result, Err(ClientError::TimedOut { .. }));
+    clusters.has_late_promotion.update(|has| has || is_slow && !dry_run && has_timed_out);
     result.map(drop)
 }
 
@@ -224,6 +233,37 @@ pub(super) async fn run(clusters: &Clusters) {
             Box::pin(promote(clusters, side, action)).await;
         } else {
             change(clusters, side, action).await;
+        }
+    }
+    // The final checks rely on the clusters keeping their roles.
+    if clusters.has_late_promotion.get() {
+        sleep(PROMOTION_TIME_MAX).await;
+    }
+}
+
+/// Does what the mirror asks for if an unclean election brings back truncated records, because the elected replica had missed the truncation.
+pub(super) async fn resync_after_elections(world: Rc<World>) {
+    let mut resynced = 0;
+    loop {
+        sleep(Duration::from_secs(10)).await;
+        let diverged = history::lines_with("the source has diverged");
+        let stops = diverged.iter().filter(|line| line.contains("stopped mirroring a partition")).count();
+        let is_of_topic = |line: &String| history::field(line, "topic") == TOPIC;
+        if stops > resynced
+            && history::lines_with("unclean leader election;").iter().any(is_of_topic)
+            && !history::lines_with("truncated a log to copy it").is_empty()
+        {
+            let change = Change {
+                mirror: MIRROR.to_owned(),
+                action: Action::Resync,
+                patterns: Vec::new(),
+                dry_run: false,
+            };
+            let result = mirrors::change(&world.client().cluster(), &change).await;
+            info!("the mirror is resynced after an election: {result:?}");
+            if result.is_ok_and(|topics| !topics.is_empty()) {
+                resynced = stops;
+            }
         }
     }
 }
