@@ -1,6 +1,6 @@
 //! A node's disk: storage's `SimFs`, whose operations here take time, so that faults can strike between them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::io::{self, IoSlice};
 use std::os::fd::{AsFd as _, BorrowedFd, OwnedFd};
@@ -14,6 +14,7 @@ use model::{Batches, Millis, Offset};
 use parking_lot::{Mutex, MutexGuard};
 use platform::Errno;
 use platform::host::BOOT_ID_PATH;
+use storage::checkpoint::load_offsets;
 use storage::fs::serving::{allow_blocking, is_serving};
 use storage::fs::{BackgroundWrite, File, FileCache, Fs, JournalSizes, Open, Viewed};
 use storage::sim_fs::SimFs;
@@ -139,6 +140,28 @@ impl Disk {
     pub(crate) fn after_power_cut(&self) -> Self {
         let fs = if one_in(2) { self.fs.only_synced() } else { self.fs.crash(rand::random()) };
         Self::over(fs, self.identity).with_new_boot_id()
+    }
+
+    /// Returns the restored logs whose segments a power cut has changed before their first checkpoint. They are recovered as copies again,
+    /// and a copy cannot tell a torn write from damage.
+    pub(crate) fn torn_copies(&self, before: &Self) -> BTreeSet<String> {
+        let read = |fs: &SimFs, path: &Path| {
+            let mut bytes = vec![0; fs.file_len(path).ok()? as usize];
+            fs.open(path, Open::Read).ok()?.read_at(&mut bytes, 0).ok()?;
+            Some(bytes)
+        };
+        let (paths, mut torn) = (self.paths(), BTreeSet::new());
+        for list in paths.iter().filter(|path| path.ends_with(".unverified-copied")) {
+            let before = before.fs.crash_of_process();
+            for log in load_offsets(&self.fs, list).unwrap_or_default().keys().map(ToString::to_string) {
+                let dir = list.with_file_name(&log);
+                let mut segments = paths.iter().filter(|path| log_of_segment(path) == Some(&dir));
+                if segments.any(|path| read(&self.fs, path) != read(&before, path)) {
+                    torn.insert(log);
+                }
+            }
+        }
+        torn
     }
 
     /// Returns a backup of the files.

@@ -92,7 +92,11 @@ impl Node {
     pub(crate) fn cut_power(&self) {
         self.machine.power_off();
         self.running.take();
-        self.disk.replace_with(|disk| disk.after_power_cut());
+        let before = self.disk.replace_with(|disk| disk.after_power_cut());
+        for log in self.disk.borrow().torn_copies(&before) {
+            info!("node {} has a torn write in {log}, which still counts as a copy", self.id);
+            alarms::expect(self.machine, Cause::Damage(Some(log)));
+        }
     }
 
     /// Removes the process if it has exited, which it may do only on request or for a cause.
