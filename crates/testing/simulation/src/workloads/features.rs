@@ -14,6 +14,7 @@ use tracing::info;
 
 use super::{FinalCheck, Workload};
 use crate::clients::connect;
+use crate::history;
 use crate::plan::Quorum;
 use crate::random::{pause, pick, shuffled};
 use crate::world::{World, eventually};
@@ -79,8 +80,11 @@ async fn adopt(world: &World, upgraded: &RefCell<BTreeSet<i32>>, level: i16) {
     }
     let upgraded = upgraded.borrow();
     // A controller that is down while its vote is removed is no member of the cluster.
-    let members =
+    let mut members =
         if world.plan.quorum == Quorum::Changing { world.plan.brokers.clone() } else { world.plan.nodes() };
+    // Nor is a broker whose decommission has removed its registration.
+    let removals = history::lines_with("decommissioned a node");
+    members.retain(|node| removals.iter().all(|line| history::field(line, "node") != node.to_string()));
     assert!(
         members.iter().all(|node| upgraded.contains(node)),
         "level {level} is adopted, but only {upgraded:?} support it"
