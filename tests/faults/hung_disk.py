@@ -17,13 +17,7 @@ import traceback
 from collections.abc import Iterator
 from pathlib import Path
 
-from confluent_kafka import (
-    Consumer,
-    KafkaError,
-    KafkaException,
-    Producer,
-    TopicPartition,
-)
+from confluent_kafka import Consumer, KafkaError, Producer, TopicPartition
 
 from .disk import Disk, enter_private_mount_namespace
 from .nodes import OTTLA, Cluster, until
@@ -90,14 +84,8 @@ def await_copy(source: Cluster, cluster: Cluster) -> None:
     behind = {index: end(source, index) for index in range(MIRRORED)}
 
     def has_caught_up() -> bool:
-        for index, offset in list(behind.items()):
-            try:
-                if end(cluster, index) >= max(offset, 1):
-                    del behind[index]
-            except KafkaException as error:
-                # librdkafka does not retry this request if the leader has just changed.
-                if error.args[0].code() != KafkaError.NOT_LEADER_FOR_PARTITION:
-                    raise
+        for index in [index for index, offset in behind.items() if end(cluster, index) >= max(offset, 1)]:
+            del behind[index]
         return not behind
 
     until(has_caught_up, 60, "the mirror copies every partition")
