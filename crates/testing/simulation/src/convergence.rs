@@ -84,9 +84,7 @@ pub(crate) async fn problems(cluster: &Cluster) -> Result<Vec<Finding>, ClientEr
 /// Returns whether the finding reports letters that were dropped because their topic had to wait for an operator's election.
 /// That finding lasts ten minutes, and the queue workload accounts for each drop.
 fn is_expected_drop(finding: &Finding) -> bool {
-    let is_of_letters = |line: &String| history::field(line, "topic") == DEAD_LETTERS;
-    finding.check == checks::DEAD_LETTERS_DROPPED.name
-        && history::lines_with("unclean leader election").iter().any(is_of_letters)
+    finding.check == checks::DEAD_LETTERS_DROPPED.name && history::has_unclean_election(DEAD_LETTERS)
 }
 
 /// Reads every replica of every checked topic in full.

@@ -145,18 +145,13 @@ impl Disk {
     /// Returns the restored logs whose segments a power cut has changed before their first checkpoint. They are recovered as copies again,
     /// and a copy cannot tell a torn write from damage.
     pub(crate) fn torn_copies(&self, before: &Self) -> BTreeSet<String> {
-        let read = |fs: &SimFs, path: &Path| {
-            let mut bytes = vec![0; fs.file_len(path).ok()? as usize];
-            fs.open(path, Open::Read).ok()?.read_at(&mut bytes, 0).ok()?;
-            Some(bytes)
-        };
         let (paths, mut torn) = (self.paths(), BTreeSet::new());
         for list in paths.iter().filter(|path| path.ends_with(".unverified-copied")) {
             let before = before.fs.crash_of_process();
             for log in load_offsets(&self.fs, list).unwrap_or_default().keys().map(ToString::to_string) {
                 let dir = list.with_file_name(&log);
                 let mut segments = paths.iter().filter(|path| log_of_segment(path) == Some(&dir));
-                if segments.any(|path| read(&self.fs, path) != read(&before, path)) {
+                if segments.any(|path| read_file(&self.fs, path) != read_file(&before, path)) {
                     torn.insert(log);
                 }
             }
@@ -374,6 +369,12 @@ impl Disk {
 
 pub(crate) fn log_of_segment(path: &Path) -> Option<&Path> {
     path.parent().filter(|_| path.extension().is_some_and(|it| it == "log"))
+}
+
+pub(crate) fn read_file(fs: &SimFs, path: &Path) -> Option<Vec<u8>> {
+    let mut bytes = vec![0; fs.file_len(path).ok()? as usize];
+    fs.open(path, Open::Read).ok()?.read_at(&mut bytes, 0).ok()?;
+    Some(bytes)
 }
 
 impl fmt::Debug for Disk {

@@ -118,6 +118,10 @@ pub(crate) fn field<'a>(line: &'a str, name: &str) -> &'a str {
     line.split(' ').find_map(|word| word.strip_prefix(name)?.strip_prefix('=')).unwrap_or_default()
 }
 
+pub(crate) fn has_unclean_election(topic: &str) -> bool {
+    lines_with("unclean leader election").iter().any(|line| field(line, "topic") == topic)
+}
+
 pub(crate) fn has_recently(text: &str) -> bool {
     let lines = LINES.lock();
     lines[lines.floor_char_boundary(lines.len().saturating_sub(RECENT_BYTES))..].contains(text)

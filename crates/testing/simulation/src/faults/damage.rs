@@ -14,7 +14,7 @@ use tokio::time::timeout;
 use tracing::info;
 
 use crate::alarms::{self, Cause};
-use crate::disk::Disk;
+use crate::disk::{Disk, read_file};
 use crate::focus::Focus;
 use crate::nodes::Node;
 use crate::plan::Quorum;
@@ -127,8 +127,7 @@ fn damage_transaction_index(world: &World, node: &Node) -> Option<()> {
 
 /// Returns the position and the length of a segment's batch that ends by the offset `end`.
 fn any_batch(disk: &Disk, path: &Path, end: Offset) -> Option<(usize, usize)> {
-    let mut bytes = vec![0; disk.fs.file_len(path).ok()? as usize];
-    disk.fs.open(path, Open::Read).ok()?.read_at(&mut bytes, 0).ok()?;
+    let bytes = read_file(&disk.fs, path)?;
     let batches =
         Batches::new(&bytes).map_while(Result::ok).take_while(|(header, _)| header.next_offset() <= end);
     let places = batches.map(|(_, batch)| (batch.as_ptr().addr() - bytes.as_ptr().addr(), batch.len()));

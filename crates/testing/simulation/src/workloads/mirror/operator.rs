@@ -248,9 +248,8 @@ pub(super) async fn resync_after_elections(world: Rc<World>) {
         sleep(Duration::from_secs(10)).await;
         let diverged = history::lines_with("the source has diverged");
         let stops = diverged.iter().filter(|line| line.contains("stopped mirroring a partition")).count();
-        let is_of_topic = |line: &String| history::field(line, "topic") == TOPIC;
         if stops > resynced
-            && history::lines_with("unclean leader election;").iter().any(is_of_topic)
+            && history::has_unclean_election(TOPIC)
             && !history::lines_with("truncated a log to copy it").is_empty()
         {
             let change = Change {
