@@ -1,5 +1,6 @@
 //! The lag of groups of every kind, in records and in time.
 
+mod broker_timestamps;
 mod timestamps;
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -129,6 +129,10 @@ tags! {
         /// The node's [`FeatureLevel`](crate::FeatureLevel).
         FEATURE_LEVEL = 20_011: i16;
     }
+    "Diagnostics" {
+        /// The position at which a page begins, for a section that has pages. The previous page gives it.
+        PAGE_START = 20_000: u64;
+    }
     "CreateTopics" {
         /// The topics that can be undeleted. The request names no topics.
         DELETED_TOPICS = 20_000: DeletedTopics;

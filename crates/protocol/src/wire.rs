@@ -67,6 +67,21 @@ pub trait Wire: Sized {
     /// Calls `seen` with every `error_code` field, including those of nested structs.
     #[inline]
     fn visit_error_codes(&self, _seen: &mut impl FnMut(i16)) {}
+    /// Calls `seen` with every error, including those of nested structs. `outer` has the names in the enclosing structs.
+    #[inline]
+    fn visit_errors<'a>(&'a self, _outer: ResponseError<'a>, _seen: &mut dyn FnMut(ResponseError<'a>)) {}
+}
+
+/// An error in a response, with the resources that the structs around it name. Absent texts are empty.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct ResponseError<'a> {
+    pub code: i16,
+    pub message: &'a str,
+    pub topic: &'a str,
+    pub topic_id: Option<model::Uuid>,
+    pub group_id: &'a str,
+    pub transactional_id: &'a str,
 }
 
 /// The encoding of a nullable field in versions that do not allow null.

@@ -117,7 +117,12 @@ impl LagMeter {
     }
 }
 
-fn local_replica(node: &Node, image: &MetadataImage, topic: &str, index: i32) -> Option<Arc<Partition>> {
+pub(crate) fn local_replica(
+    node: &Node,
+    image: &MetadataImage,
+    topic: &str,
+    index: i32,
+) -> Option<Arc<Partition>> {
     let topic = image.topic(topic)?;
     topic.partition(index).filter(|partition| partition.replicas.contains(&node.node_id))?;
     node.replicas.topic_by_id(topic.id)?.partition(index)

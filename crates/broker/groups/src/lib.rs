@@ -16,6 +16,7 @@ mod orphans;
 mod progress;
 pub mod replies;
 mod streams_topics;
+mod timestamps;
 
 use std::sync::{Arc, OnceLock};
 
@@ -35,6 +36,7 @@ pub use handover::{Handover, Subscription};
 pub use lag::{SharePosition, SharePositions};
 use lag_sampler::LagSampler;
 use streams_topics::StreamsTopics;
+pub use timestamps::first_timestamps;
 
 type Context = ServiceContext<Groups>;
 

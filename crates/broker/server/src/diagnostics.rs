@@ -19,7 +19,7 @@ use node::api::{Api, ApiId, Listeners};
 use node::caller::{Caller, CallerAccess};
 use node::context::denial;
 use node::{Node, clock};
-use protocol::diagnostics::{DiagnosticsRequest, DiagnosticsResponse, VERSION};
+use protocol::diagnostics::{DiagnosticsRequest, DiagnosticsResponse, TIMESTAMPS_SECTION, VERSION};
 use security::acl::{CLUSTER_NAME, Operation, ResourceType};
 use tokio::runtime::Handle;
 use tokio::sync::Semaphore;
@@ -94,6 +94,7 @@ fn read_section(
             charts::json(&applications::progress(&sources.groups, request, access))
         }
         diagnosis::resources::SECTION => charts::json(&applications::resources(&sources.monitoring, access)),
+        TIMESTAMPS_SECTION => applications::timestamps(&sources.node, request, access),
         // These name every topic, group and user, so they are for administrators only.
         "metrics" => {
             require(access, Operation::Alter, (ResourceType::Cluster, CLUSTER_NAME))?;

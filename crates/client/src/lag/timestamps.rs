@@ -1,5 +1,7 @@
 //! Reads the timestamp of the first record at each of many offsets.
 //!
+//! Ottla looks them up itself ([`super::broker_timestamps`]). Otherwise the records are fetched.
+//!
 //! A broker returns a batch that exceeds the partition's fetch size only for the first partition of a request. Asking
 //! for one byte each would therefore take a request per partition. Instead, a lookup starts in a request with many
 //! partitions and a small size, and moves to requests with fewer and larger ones while its batch does not fit.
@@ -71,8 +73,14 @@ async fn look_up(
     wait: Wait,
     results: &mut [Timestamp],
 ) {
-    let mut pending = Vec::with_capacity(ranges.len());
-    for (at, (topic, partition, offsets)) in ranges.iter().enumerate() {
+    let mut is_known = vec![false; ranges.len()];
+    super::broker_timestamps::look_up(cluster, ranges, wait, |at, timestamp| {
+        results[at] = Ok(timestamp);
+        is_known[at] = true;
+    })
+    .await;
+    let mut pending = Vec::new();
+    for (at, (topic, partition, offsets)) in ranges.iter().enumerate().filter(|(at, _)| !is_known[*at]) {
         match cluster.topic(topic).await {
             Ok(known) => {
                 let (topic_id, partition, offsets) = (known.id, *partition, offsets.clone());

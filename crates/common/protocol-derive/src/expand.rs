@@ -35,6 +35,7 @@ pub(crate) fn expand(input: &DeriveInput) -> syn::Result<TokenStream> {
         .then(|| quote!(let unknown_tags = removed.unwrap_or(unknown_tags);));
     let names = fields.iter().map(|field| field.name);
     let error_codes = fields.iter().map(Field::visit_error_codes);
+    let visit_errors = visit_errors(&fields);
     let Tags { encode: encode_tags, decode: decode_tags } = tags(&fields);
     let described = fields.iter().map(Field::describe);
     let message = message(name, &attributes);
@@ -60,6 +61,7 @@ pub(crate) fn expand(input: &DeriveInput) -> syn::Result<TokenStream> {
                 let _ = &seen;
                 #(#error_codes)*
             }
+            #visit_errors
         }
         impl crate::schema::Describe for #name {
             // Only tests and tools read schemas. An inline function is compiled only where it is called.
@@ -68,6 +70,36 @@ pub(crate) fn expand(input: &DeriveInput) -> syn::Result<TokenStream> {
         }
         #message
     })
+}
+
+/// Generates `Wire::visit_errors`, unless the struct can have no error.
+fn visit_errors(fields: &[Field<'_>]) -> TokenStream {
+    let code = fields.iter().find(|field| field.is_error_code()).map(|field| field.name);
+    let nested: Vec<_> =
+        fields.iter().filter(|field| field.may_have_structs()).map(|field| field.name).collect();
+    if code.is_none() && nested.is_empty() {
+        return TokenStream::new();
+    }
+    let has_resource_type = fields.iter().any(|field| field.name == "resource_type");
+    let names = fields.iter().map(|field| field.name_error(has_resource_type));
+    let own = code.map(
+        |code| quote!(if self.#code != 0 { seen(crate::wire::ResponseError { code: self.#code, ..error }); }),
+    );
+    quote! {
+        // An inline function is compiled only where it is called, and most messages are not responses.
+        #[inline]
+        #[allow(unused_mut)]
+        fn visit_errors<'a>(
+            &'a self,
+            outer: crate::wire::ResponseError<'a>,
+            seen: &mut dyn FnMut(crate::wire::ResponseError<'a>),
+        ) {
+            let mut error = crate::wire::ResponseError { message: "", ..outer };
+            #(#names)*
+            #own
+            #(crate::wire::Wire::visit_errors(&self.#nested, error, seen);)*
+        }
+    }
 }
 
 fn fields(input: &DeriveInput, all: Versions, inline: bool) -> syn::Result<Vec<Field<'_>>> {
@@ -278,9 +310,41 @@ impl Field<'_> {
         quote!(let removed = #field.decode(input, context)?;)
     }
 
+    fn is_error_code(&self) -> bool {
+        self.name == "error_code" || self.name == "partition_error_code"
+    }
+
+    fn may_have_structs(&self) -> bool {
+        let kind = self.kind_text();
+        let innermost = kind.trim_end_matches('>').rsplit('<').next().unwrap_or_default();
+        innermost.starts_with(char::is_uppercase) && !["Str", "Bytes", "Uuid", "Records"].contains(&innermost)
+    }
+
+    /// Copies the field into the variable `error`, if it is the error's message or names its resource.
+    fn name_error(&self, has_resource_type: bool) -> TokenStream {
+        let name = self.name;
+        let text = match &*self.kind_text() {
+            "Uuid" if name == "topic_id" => return quote!(error.topic_id = Some(self.#name);),
+            "Str" => quote!(&self.#name),
+            "Option<Str>" => quote!(self.#name.as_deref().unwrap_or_default()),
+            _ => return TokenStream::new(),
+        };
+        match &*name.to_string() {
+            "error_message" => quote!(error.message = #text;),
+            "name" | "topic" | "topic_name" => quote!(error.topic = #text;),
+            // Type 2 is a topic, for configurations and ACLs alike.
+            "resource_name" if has_resource_type => {
+                quote!(if self.resource_type == 2 { error.topic = #text; })
+            }
+            "group_id" => quote!(error.group_id = #text;),
+            "transactional_id" => quote!(error.transactional_id = #text;),
+            _ => TokenStream::new(),
+        }
+    }
+
     fn visit_error_codes(&self) -> TokenStream {
         let name = self.name;
-        if name == "error_code" || name == "partition_error_code" {
+        if self.is_error_code() {
             quote!(seen(self.#name);)
         } else {
             quote!(crate::wire::Wire::visit_error_codes(&self.#name, seen);)

@@ -2,7 +2,7 @@
 
 use bytes::BufMut;
 
-use super::{Context, Decoder, Encoder, Error, Result, Wire};
+use super::{Context, Decoder, Encoder, Error, ResponseError, Result, Wire};
 
 /// Maximum number of elements to preallocate on the strength of an untrusted count.
 const RESERVE_MAX: usize = 64;
@@ -19,6 +19,10 @@ impl<T: Wire> Wire for Vec<T> {
 
     fn visit_error_codes(&self, seen: &mut impl FnMut(i16)) {
         self.iter().for_each(|element| element.visit_error_codes(seen));
+    }
+
+    fn visit_errors<'a>(&'a self, outer: ResponseError<'a>, seen: &mut dyn FnMut(ResponseError<'a>)) {
+        self.iter().for_each(|element| element.visit_errors(outer, seen));
     }
 }
 
@@ -46,6 +50,10 @@ impl<T: Wire> Wire for Option<Vec<T>> {
     fn visit_error_codes(&self, seen: &mut impl FnMut(i16)) {
         self.iter().flatten().for_each(|element| element.visit_error_codes(seen));
     }
+
+    fn visit_errors<'a>(&'a self, outer: ResponseError<'a>, seen: &mut dyn FnMut(ResponseError<'a>)) {
+        self.iter().flatten().for_each(|element| element.visit_errors(outer, seen));
+    }
 }
 
 impl<T: Wire> Wire for Box<T> {
@@ -62,6 +70,10 @@ impl<T: Wire> Wire for Box<T> {
 
     fn visit_error_codes(&self, seen: &mut impl FnMut(i16)) {
         T::visit_error_codes(self, seen);
+    }
+
+    fn visit_errors<'a>(&'a self, outer: ResponseError<'a>, seen: &mut dyn FnMut(ResponseError<'a>)) {
+        T::visit_errors(self, outer, seen);
     }
 }
 
@@ -84,6 +96,10 @@ impl<T: Wire> Wire for Option<Box<T>> {
 
     fn visit_error_codes(&self, seen: &mut impl FnMut(i16)) {
         self.iter().for_each(|value| value.visit_error_codes(seen));
+    }
+
+    fn visit_errors<'a>(&'a self, outer: ResponseError<'a>, seen: &mut dyn FnMut(ResponseError<'a>)) {
+        self.iter().for_each(|value| value.visit_errors(outer, seen));
     }
 }
 

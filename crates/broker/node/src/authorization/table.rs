@@ -70,6 +70,7 @@ const DIAGNOSTICS_PERMISSIONS: &[Permission] = &[
     permission(Operation::Describe, ResourceType::Topic, Other).when("for a topic's history"),
     permission(Operation::Describe, ResourceType::Group, Hidden).when("for lag history and states"),
     permission(Operation::Describe, ResourceType::Topic, Hidden),
+    permission(Operation::Read, ResourceType::Topic, Hidden).when("for the timestamps of records"),
 ];
 
 /// The permissions of Ottla's private Balancing API. The operation selects among them.

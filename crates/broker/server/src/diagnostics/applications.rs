@@ -6,10 +6,11 @@ use diagnosis::clients::{Client, Resource};
 use diagnosis::progress::Group;
 use diagnosis::resources::Resources;
 use groups::Groups;
+use model::{ApiError, ErrorCode};
 use monitoring::Monitoring;
 use node::Node;
 use node::caller::CallerAccess;
-use protocol::diagnostics::DiagnosticsRequest;
+use protocol::diagnostics::{DiagnosticsRequest, FirstTimestamp, OffsetRange};
 use security::acl::{CLUSTER_NAME, Operation, ResourceType};
 
 fn is_visible(access: &CallerAccess<'_>, resource: Resource<&str>) -> bool {
@@ -71,4 +72,17 @@ pub(super) fn resources(monitoring: &Monitoring, access: &CallerAccess<'_>) -> R
     let mut resources = monitoring.resources();
     resources.throttled_topics.retain(|topic| is_visible(access, Resource::Topic(topic)));
     resources
+}
+
+/// Needs Read on each topic, like the fetch that it replaces.
+pub(super) fn timestamps(
+    node: &Node,
+    request: &DiagnosticsRequest,
+    access: &CallerAccess<'_>,
+) -> Result<Vec<u8>, ApiError> {
+    let ranges: Option<Vec<_>> = request.names.iter().map(|name| OffsetRange::parse(name)).collect();
+    let invalid = || ApiError::new(ErrorCode::InvalidRequest, "names: expected TOPIC:PARTITION:START:END");
+    let may_read = |topic: &str| access.allows_quietly(Operation::Read, (ResourceType::Topic, topic));
+    let timestamps = groups::first_timestamps(node, &ranges.ok_or_else(invalid)?, &may_read);
+    Ok(timestamps.into_iter().flat_map(FirstTimestamp::encode).collect())
 }

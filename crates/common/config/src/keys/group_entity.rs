@@ -122,6 +122,10 @@ config_keys! {
     STREAMS_TASK_OFFSET_INTERVAL_MS = "streams.task.offset.interval.ms",
         int().default("60000").at_least(1).per_entity().broker_key("group.streams.task.offset.interval.ms")
             .at_least_key("group.streams.min.task.offset.interval.ms").medium().internal();
+    /// How long after a record's arrival the group is expected to commit it, for a group that is slow on purpose.
+    /// The doctor and the alerts report only a longer delay. 0 judges the group by its usual pace; -1 mutes it.
+    OTTLA_GROUP_EXPECTED_DELAY_MS = "ottla.group.expected.delay.ms",
+        long().default("0").at_least(-1).per_entity().medium();
     /// Delivery order. key: records with the same key are delivered in order, and never to two members at
     /// once. none: unordered, as in Apache Kafka.
     OTTLA_SHARE_ORDER = "ottla.share.order",

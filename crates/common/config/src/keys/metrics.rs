@@ -19,6 +19,10 @@ config_keys! {
     OTTLA_METRICS_PASSWORD = "ottla.metrics.password", password().medium();
     /// Bearer token that scrapers must send. If ottla.metrics.username is set too, either is accepted.
     OTTLA_METRICS_BEARER_TOKEN = "ottla.metrics.bearer.token", password().medium();
+    /// Whether a scrape has each group's offset and lag per partition. If false, it has only the series per group
+    /// and topic, which keeps it small when there are many offsets.
+    OTTLA_METRICS_GROUP_PARTITIONS_ENABLE = "ottla.metrics.group.partitions.enable",
+        boolean().default("true").medium();
     /// Address (host:port) of the web console. Port 0 picks a free port; none disables the console. Without a
     /// SASL listener, an address other than loopback needs ottla.console.allow.remote. With SASL_SSL, the console
     /// uses TLS with that listener's certificate. If the default address is in use, the node logs a warning and
