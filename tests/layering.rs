@@ -39,6 +39,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
     (
         "network",
         &[
+            "diagnosis",
             "model",
             "platform",
             "timebase",

@@ -359,6 +359,10 @@ impl<S: Identified> Service for SaslService<S> {
     fn answered(&mut self, stamp: Option<&RequestStamp>, len: usize) {
         self.inner.answered(stamp, len);
     }
+
+    fn closed(&mut self, cause: &str) {
+        self.inner.closed(cause);
+    }
 }
 
 fn answer(response: Option<Bytes>) -> Reply {

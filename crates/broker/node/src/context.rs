@@ -3,6 +3,7 @@
 mod origin;
 mod permissions;
 mod resources;
+mod routine_errors;
 mod service_context;
 mod troubles;
 mod usage;
@@ -235,12 +236,14 @@ impl RequestContext {
     /// Counts the error codes of a response that is not encoded. [`Self::encode`] counts them itself.
     pub fn count_errors(&self, response: &impl Message) {
         let requests = &self.node.metrics.requests;
+        let mut has_error = false;
         response.visit_error_codes(&mut |code| {
             requests.error(self.stamp.kind, code);
-            if code != 0 {
-                self.note_error(model::ErrorCode::from_code(code));
-            }
+            has_error |= code != 0;
         });
+        if has_error {
+            self.note_errors(response);
+        }
     }
 }
 

@@ -217,11 +217,8 @@ impl ClientService {
         let served = &api.versions;
         // The header of an unsupported version may have a different format, too.
         if !served.contains(&api_version) && api_key != ApiKey::ApiVersions {
-            let error = format!("{} version {api_version} is not supported", api_key.name());
-            if let Some(client) = self.origin.client() {
-                client.note(Occurrence::new(Reason::UnsupportedVersion, Resource::Cluster, &error));
-            }
-            return Err(error);
+            self.origin.closes_as.get_or_init(|| Some(Reason::UnsupportedVersion));
+            return Err(format!("{} version {api_version} is not supported", api_key.name()));
         }
         let frame_len = frame.len();
         let mut input = Decoder::new(frame);
@@ -366,6 +363,13 @@ impl Service for ClientService {
         }
         if let Some(traffic) = &self.traffic {
             traffic.sent(len);
+        }
+    }
+
+    fn closed(&mut self, cause: &str) {
+        let reason = *self.origin.closes_as.get_or_init(|| Some(Reason::Disconnected));
+        if let Some((client, reason)) = self.origin.client().zip(reason) {
+            client.note(Occurrence::new(reason, Resource::Cluster, &cause));
         }
     }
 }

@@ -10,6 +10,8 @@
 //! and the client retries. A client that exceeds its quota is throttled here, including for the throttle time
 //! that the controller reports.
 
+mod errors;
+
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -62,6 +64,7 @@ pub(crate) fn forward(
             match context.node.controller_channel.forward(&frame, peer, &context.principal).await {
                 Forwarded::Answered(answer) => {
                     (steps.after)(&context).await;
+                    errors::note(&context, &answer);
                     return response(&context, &answer);
                 }
                 Forwarded::Malformed => break,

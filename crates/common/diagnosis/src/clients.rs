@@ -87,11 +87,21 @@ pub struct TopicUse {
     pub has_unfetched: bool,
 }
 
-/// A series of occurrences with one reason and resource.
+/// A request's name, such as `CreateTopics`, and the name of the error in its response.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Failure<S> {
+    pub request: S,
+    pub error: S,
+}
+
+/// A series of occurrences with one reason, resource and failure.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Trouble {
     pub reason: Reason,
     pub resource: Resource<String>,
+    /// The request and its error, for the reasons that cover many errors.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub failure: Option<Failure<String>>,
     pub count: u64,
     /// The largest amount of an occurrence. Its meaning depends on the reason.
     pub largest: u64,
@@ -102,6 +112,18 @@ pub struct Trouble {
 }
 
 impl Trouble {
+    /// Returns what the occurrences of one series have in common.
+    #[must_use]
+    pub fn key(&self) -> (Reason, &Resource<String>, Option<&Failure<String>>) {
+        (self.reason, &self.resource, self.failure.as_ref())
+    }
+
+    /// Returns the seconds from the first occurrence to the last.
+    #[must_use]
+    pub fn duration_s(&self) -> u32 {
+        self.first_s_ago.saturating_sub(self.last_s_ago)
+    }
+
     /// Adds the occurrences that another broker has seen, or another client has had.
     pub fn merge(&mut self, other: &Self) {
         if other.last_s_ago < self.last_s_ago {
@@ -117,10 +139,15 @@ impl Trouble {
     /// two minutes, after six.
     #[must_use]
     pub fn is_ongoing(&self) -> bool {
-        let duration_s = u64::from(self.first_s_ago.saturating_sub(self.last_s_ago));
-        let gap_s = duration_s.checked_div(self.count.saturating_sub(1));
-        gap_s.is_none_or(|gap_s| u64::from(self.last_s_ago) <= (3 * gap_s).max(60))
+        recurs(self.count, self.first_s_ago, self.last_s_ago)
     }
+}
+
+/// Returns whether an event that happened `count` times is likely to happen again. See [`Trouble::is_ongoing`].
+pub(crate) fn recurs(count: u64, first_s_ago: u32, last_s_ago: u32) -> bool {
+    let duration_s = u64::from(first_s_ago.saturating_sub(last_s_ago));
+    let gap_s = duration_s.checked_div(count.saturating_sub(1));
+    gap_s.is_none_or(|gap_s| u64::from(last_s_ago) <= (3 * gap_s).max(60))
 }
 
 /// The resource that a trouble concerns, with its name.
@@ -204,6 +231,15 @@ reasons! {
     /// The amount is the expiry of the client's certificate, in Unix seconds.
     CertificateExpiring = "certificate_expiring",
     TopicAutoCreated = "topic_auto_created",
+    /// The broker refused or delayed a connection at a limit, which the detail names. Only the client's address is known.
+    ConnectionRefused = "connection_refused",
+    /// The broker closed a connection. The detail says why.
+    Disconnected = "disconnected",
+    /// A response had an error that no other reason covers. The detail is the broker's message, if it sent one.
+    RequestFailed = "request_failed",
+    /// Like `RequestFailed`, for an error that every client meets briefly during a failover or rebalance. It is reported only once it
+    /// has lasted.
+    RetriableError = "retriable_error",
 }
 
 impl Reason {

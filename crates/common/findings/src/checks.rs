@@ -307,6 +307,8 @@ checks! {
             "10m",
             "Cluster {{ $labels.kafka_cluster }} keeps refusing requests: {{ $labels.reason }}"
         );
+    REQUESTS_FAIL = "KafkaRequestsFail", Warning, Clients,
+        "Look for this error in the client's log. `ottla client list -o json` has all of its recent errors.";
     TIMESTAMPS_EXPIRED = "KafkaTimestampsExpired", Warning, Clients,
         "Make the producer send current timestamps, in milliseconds, or run `ottla config set topic:TOPIC message.timestamp.type=LogAppendTime`.";
     TOPIC_MISSPELLED = "KafkaTopicMisspelled", Warning, Clients,

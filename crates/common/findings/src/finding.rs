@@ -12,6 +12,8 @@ pub enum Severity {
     Degraded,
     /// Nothing has failed, but something needs attention.
     Warning,
+    /// An observation that also fits a harmless cause.
+    Note,
 }
 
 /// The part of a cluster that a check is about.
@@ -75,10 +77,15 @@ impl Check {
 }
 
 impl Finding {
-    /// Returns whether the finding makes the cluster unhealthy. A warning does not.
+    /// Returns whether the finding makes the cluster unhealthy. A warning or note does not.
     #[must_use]
     pub fn is_failure(&self) -> bool {
-        self.severity != Severity::Warning
+        self.severity < Severity::Warning
+    }
+
+    #[must_use]
+    pub fn with_severity(self, severity: Severity) -> Self {
+        Self { severity, ..self }
     }
 
     /// Replaces the check's remedy with one that fits the cause.

@@ -106,6 +106,8 @@ pub trait Service: Send {
     fn call(&mut self, frame: Bytes) -> Reply;
     /// Called after a response of `len` bytes has been sent.
     fn answered(&mut self, stamp: Option<&RequestStamp>, len: usize);
+    /// Called when the broker closes the connection because of a request or a limit, but not because it was idle.
+    fn closed(&mut self, _cause: &str) {}
 }
 
 enum InFlight {
@@ -157,11 +159,21 @@ pub async fn serve(
         // Checking a token takes its lock, so avoid the token that all connections share.
         shutdown: shutdown.child_token(),
     };
-    let requests = pin!(connection.run(&mut service));
-    let end = tokio::select! {
-        end = passing_on(requests) => end,
-        () = entry.closed(|| platform::socket::unsent_bytes(stream.socket())) => Err(End::Closed),
+    let end = {
+        let requests = pin!(connection.run(&mut service));
+        tokio::select! {
+            end = passing_on(requests) => end,
+            () = entry.closed(|| platform::socket::unsent_bytes(stream.socket())) => Err(End::Closed),
+        }
     };
+    match &end {
+        Err(End::Refused(cause)) => service.closed(cause),
+        Err(End::Frame(error @ FrameError::Size { .. })) => {
+            service.closed(&format!("{error} (socket.request.max.bytes)"));
+        }
+        Err(End::Closed) => entry.close_cause().into_iter().for_each(|cause| service.closed(cause)),
+        _ => {}
+    }
     let is_tls = match (&end, &stream) {
         (Err(End::Frame(FrameError::Size { size, .. })), Stream::Plain(socket))
             if size >> 16 == TLS_HANDSHAKE =>

@@ -13,6 +13,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
 use arc_swap::ArcSwap;
+use diagnosis::clients::{ClientTable, Identity, Occurrence, Reason, Resource};
 use model::clamp;
 use parking_lot::Mutex;
 use slab::Slab;
@@ -137,6 +138,8 @@ pub struct Gate {
     registry: Arc<ConnectionRegistry>,
     listener: Arc<str>,
     share: Share,
+    /// The table that records refused connections.
+    clients: Option<Arc<ClientTable>>,
 }
 
 enum Admission {
@@ -229,7 +232,7 @@ impl ConnectionRegistry {
     }
 
     pub fn gate(self: &Arc<Self>, listener: &Arc<str>, share: Share) -> Gate {
-        Gate { registry: Arc::clone(self), listener: Arc::clone(listener), share }
+        Gate { registry: Arc::clone(self), listener: Arc::clone(listener), share, clients: None }
     }
 
     /// Signals all connections to close, without answering their requests in flight.
@@ -256,8 +259,22 @@ impl ConnectionRegistry {
 }
 
 impl Gate {
+    /// Records refused and delayed connections in `clients`.
+    #[must_use]
+    pub fn reporting_to(self, clients: &Arc<ClientTable>) -> Self {
+        Self { clients: Some(Arc::clone(clients)), ..self }
+    }
+
+    pub(super) fn note_refusal(&self, ip: IpAddr, cause: &dyn std::fmt::Display) {
+        if let Some(clients) = &self.clients {
+            let occurrence = Occurrence::new(Reason::ConnectionRefused, Resource::Cluster, cause);
+            clients.note(&Identity::new(ip, "", ""), "", occurrence);
+        }
+    }
+
     /// Waits for a slot for a new connection. Returns `None` if `ip` has reached `max.connections.per.ip`.
     pub async fn admit(&self, ip: IpAddr) -> Option<ConnectionSlot> {
+        let mut has_waited = false;
         loop {
             let freed = self.registry.slot_freed.notified();
             tokio::pin!(freed);
@@ -271,6 +288,15 @@ impl Gate {
                     Admission::Refused => return None,
                     Admission::Full(limit, connections) => {
                         self.warn_of(limit, connections);
+                        if !std::mem::replace(&mut has_waited, true) {
+                            let remedy = limit.remedy();
+                            self.note_refusal(
+                                ip,
+                                &format_args!(
+                                    "it had to wait at the limit of {connections} connections; {remedy}"
+                                ),
+                            );
+                        }
                         match limit {
                             Limit::Listener => _ = self.evict_own_flood(),
                             Limit::Broker | Limit::Descriptors => self.evict_unauthenticated(),
@@ -428,6 +454,25 @@ impl ConnectionEntry {
             let renewed = (self.now_ms() << 2) | (last & ACTIVITY);
             self.last.store(renewed, Ordering::Relaxed);
             before = Some((renewed, left));
+        }
+    }
+
+    /// Returns why [`Self::closed`] has resolved, or `None` if the connection was idle.
+    pub(super) fn close_cause(&self) -> Option<&'static str> {
+        if self.is_closing() {
+            return Some("another broker needed its place within max.connections");
+        }
+        if self.is_evicted.load(Ordering::Relaxed) {
+            return Some(
+                "it held memory for too long while other requests waited (ottla.memory.budget.bytes)",
+            );
+        }
+        match self.last.load(Ordering::Relaxed) & ACTIVITY {
+            activity if activity == Activity::Receiving as u64 => {
+                Some("it stopped sending in the middle of a request")
+            }
+            activity if activity == Activity::Sending as u64 => Some("it did not read its response"),
+            _ => None,
         }
     }
 

@@ -75,11 +75,13 @@ pub async fn accept_loop(
         let Some(slot) = gate.admit(peer.ip()).await else {
             let (client, listener) = (peer.ip().to_canonical(), gate.listener());
             warn!(%client, listener, "connection refused: max.connections.per.ip reached");
+            gate.note_refusal(client, &"the address has reached max.connections.per.ip");
             continue;
         };
         if let Some(wait) = rates.refuse(peer.ip(), name, is_common) {
             let client = peer.ip().to_canonical();
             warn!(%client, listener = &**name, "connection refused: connection_creation_rate reached for this address");
+            gate.note_refusal(client, &"the address has exceeded its connection_creation_rate quota");
             rates.close_after(wait, stream);
             continue;
         }

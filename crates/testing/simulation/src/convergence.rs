@@ -77,7 +77,7 @@ pub(crate) async fn problems(cluster: &Cluster) -> Result<Vec<Finding>, ClientEr
     let snapshot = Box::pin(Snapshot::collect(cluster, cluster, Duration::from_secs(3))).await?;
     Ok(health::evaluate(&snapshot)
         .into_iter()
-        .filter(|finding| finding.severity != Severity::Warning && !is_expected_drop(finding))
+        .filter(|finding| finding.severity < Severity::Warning && !is_expected_drop(finding))
         .collect())
 }
 

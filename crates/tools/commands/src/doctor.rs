@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use clap::Args;
 use client::{ClientError, Cluster};
-use health::{Area, Finding, Problem, Snapshot, checks};
+use health::{Area, Finding, Problem, Severity, Snapshot, checks};
 use serde_json::{Value, json};
 use tokio::time::Instant;
 
@@ -14,7 +14,7 @@ use super::ui::{Column, Failure, Outcome, col, escape};
 use super::words::plural;
 
 const HELP: &str = "Checks controllers, brokers, partitions, disks, listeners, certificates, topic settings, groups, transactions and clients.\n\n\
-    The exit code is 1 if something has failed. Warnings do not change it.";
+    The exit code is 1 if something has failed. Warnings do not change it, nor do notes, which may have a harmless cause.";
 /// A node that takes longer to answer a small request is reported as unresponsive.
 pub(crate) const PROBE_TIMEOUT: Duration = Duration::from_secs(5);
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
@@ -46,10 +46,13 @@ async fn doctor(session: &Session) -> Result<Outcome, Failure> {
     let mut shown = findings.clone();
     shown.retain(|it| it.check != checks::CHECK_SKIPPED.name || !snapshot.denied.contains(&it.subject));
     let mut text: String = health::by_cause(&snapshot, &shown).iter().map(lines).collect();
-    let verdict = match shown.len() {
-        0 if snapshot.denied.is_empty() => "All is well".to_owned(),
-        0 => "No problem found".to_owned(),
-        count => plural(count, "finding"),
+    let notes = shown.iter().filter(|finding| finding.severity == Severity::Note).count();
+    let verdict = match (shown.len() - notes, notes) {
+        (0, 0) if snapshot.denied.is_empty() => "All is well".to_owned(),
+        (0, 0) => "No problem found".to_owned(),
+        (0, notes) => format!("No problem found, {}", plural(notes, "note")),
+        (findings, 0) => plural(findings, "finding"),
+        (findings, notes) => format!("{} and {}", plural(findings, "finding"), plural(notes, "note")),
     };
     let brokers = plural(snapshot.metadata.brokers.len(), "broker");
     let topics = plural(snapshot.metadata.topics.len(), "topic");
@@ -108,7 +111,11 @@ async fn collect(session: &Session) -> Result<Snapshot, ClientError> {
 }
 
 fn severity(finding: &Finding) -> &'static str {
-    if finding.is_failure() { "wrong" } else { "warning" }
+    match finding.severity {
+        Severity::Critical | Severity::Degraded => "wrong",
+        Severity::Warning => "warning",
+        Severity::Note => "note",
+    }
 }
 
 /// Formats the causes of a problem, with their consequences indented beneath them.

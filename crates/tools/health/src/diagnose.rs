@@ -2,6 +2,7 @@
 //!
 //! None of these findings counts in `ottla cluster health`: an application must not be able to block a rolling restart.
 
+mod error_remedies;
 mod facts;
 mod groups;
 mod resources;

@@ -185,11 +185,7 @@ fn merge(sum: &mut Client, other: &Client) {
         known.advanced_s_ago = known.advanced_s_ago.into_iter().chain(topic.advanced_s_ago).min();
     }
     for trouble in &other.troubles {
-        match sum
-            .troubles
-            .iter_mut()
-            .find(|it| (it.reason, &it.resource) == (trouble.reason, &trouble.resource))
-        {
+        match sum.troubles.iter_mut().find(|it| it.key() == trouble.key()) {
             Some(known) => known.merge(trouble),
             None => sum.troubles.push(trouble.clone()),
         }
@@ -205,6 +201,8 @@ pub fn client_row(client: &Client) -> Value {
             "reason": it.reason.name(),
             "resource_type": resource_type,
             "resource": resource,
+            "request": it.failure.as_ref().map(|failure| &failure.request),
+            "error": it.failure.as_ref().map(|failure| &failure.error),
             "count": it.count,
             "detail": it.detail,
             "seconds_ago": it.last_s_ago,

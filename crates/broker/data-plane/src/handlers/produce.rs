@@ -133,7 +133,11 @@ fn reply_without_response(context: &RequestContext, response: &ProduceResponse) 
     context.count_errors(response);
     let partitions = response.responses.iter().flat_map(|topic| &topic.partition_responses);
     match partitions.map(|partition| partition.error_code).find(|code| *code != 0) {
-        Some(code) => Reply::Close(format!("produce with acks=0 failed: {}", ErrorCode::from_code(code))),
+        Some(code) => {
+            // Closing stands for the error, which is recorded already.
+            context.origin.closes_as.get_or_init(|| None);
+            Reply::Close(format!("produce with acks=0 failed: {}", ErrorCode::from_code(code)))
+        }
         None => Reply::Nothing { muted_for: context.charge_unanswered() },
     }
 }

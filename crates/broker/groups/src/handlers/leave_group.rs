@@ -4,6 +4,7 @@
 use std::ops::RangeInclusive;
 
 use coordinator::group::{GroupRequest, GroupResponse};
+use diagnosis::clients::Resource;
 use model::ErrorCode;
 use network::connection::Reply;
 use protocol::Decoder;
@@ -15,8 +16,9 @@ use crate::replies::{self, Outcome};
 pub(super) const VERSIONS: RangeInclusive<i16> = 0..=5;
 const MANY_MEMBERS_SINCE: i16 = 3;
 
-pub(super) fn handle(context: Context, input: Decoder) -> protocol::wire::Result<Reply> {
+pub(super) fn handle(mut context: Context, input: Decoder) -> protocol::wire::Result<Reply> {
     let mut request: LeaveGroupRequest = context.decode(input)?;
+    context.request.subject = Some(Resource::Group(request.group_id.clone()));
     let version = context.api_version;
     if request.group_id.is_empty() {
         return Ok(context.reply(&failed(ErrorCode::InvalidGroupId)));

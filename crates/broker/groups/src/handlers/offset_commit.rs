@@ -16,6 +16,7 @@ use std::sync::Arc;
 
 use coordinator::group::{CommitOffsets, GroupRequest, GroupResponse, Membership, OffsetToCommit};
 use coordinator::runtime::Submitted;
+use diagnosis::clients::Resource;
 use indexmap::IndexMap;
 use model::{ErrorCode, LeaderEpoch, Offset, Uuid};
 use network::connection::Reply;
@@ -34,8 +35,9 @@ const RETENTION_UNTIL: i16 = 4;
 const UNKNOWN_GROUP_SINCE: i16 = 9;
 const TOPIC_IDS_SINCE: i16 = 10;
 
-pub(super) fn handle(context: Context, input: Decoder) -> protocol::wire::Result<Reply> {
+pub(super) fn handle(mut context: Context, input: Decoder) -> protocol::wire::Result<Reply> {
     let request: OffsetCommitRequest = context.decode(input)?;
+    context.request.subject = Some(Resource::Group(request.group_id.clone()));
     let (version, image) = (context.api_version, context.node.image());
     let mut answers = ResponseBuilder::default();
     let mut partitions = Vec::new();

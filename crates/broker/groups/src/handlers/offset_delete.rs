@@ -7,6 +7,7 @@
 use std::ops::RangeInclusive;
 
 use coordinator::group::{GroupRequest, GroupResponse};
+use diagnosis::clients::Resource;
 use indexmap::IndexMap;
 use model::ErrorCode;
 use network::connection::Reply;
@@ -24,8 +25,9 @@ pub(super) const VERSIONS: RangeInclusive<i16> = 0..=0;
 
 type Answers = IndexMap<Str, Vec<OffsetDeleteResponsePartition>>;
 
-pub(super) fn handle(context: Context, input: Decoder) -> protocol::wire::Result<Reply> {
+pub(super) fn handle(mut context: Context, input: Decoder) -> protocol::wire::Result<Reply> {
     let request: OffsetDeleteRequest = context.decode(input)?;
+    context.request.subject = Some(Resource::Group(request.group_id.clone()));
     let image = context.node.image();
     let mut answers = Answers::new();
     let mut partitions = Vec::new();

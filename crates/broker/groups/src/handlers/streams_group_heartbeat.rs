@@ -10,6 +10,7 @@ use std::ops::RangeInclusive;
 
 use config::keys;
 use coordinator::group::{GroupRequest, GroupResponse, StreamsHeartbeat};
+use diagnosis::clients::Resource;
 use metadata::STREAMS_VERSION;
 use model::{ApiError, ErrorCode};
 use network::connection::Reply;
@@ -30,8 +31,9 @@ const MISSING_INTERNAL_TOPICS: i8 = 3;
 /// Number of errors that a status message lists.
 const ERRORS_SHOWN: usize = 3;
 
-pub(super) fn handle(context: Context, input: Decoder) -> protocol::wire::Result<Reply> {
+pub(super) fn handle(mut context: Context, input: Decoder) -> protocol::wire::Result<Reply> {
     let request: StreamsGroupHeartbeatRequest = context.decode(input)?;
+    context.request.subject = Some(Resource::Group(request.group_id.clone()));
     if !is_served(&context) {
         return Ok(context.reply(&failed(ErrorCode::UnsupportedVersion.into())));
     }

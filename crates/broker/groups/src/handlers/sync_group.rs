@@ -6,6 +6,7 @@
 use std::ops::RangeInclusive;
 
 use coordinator::group::{GroupRequest, GroupResponse};
+use diagnosis::clients::Resource;
 use model::ErrorCode;
 use network::connection::Reply;
 use protocol::Decoder;
@@ -17,8 +18,9 @@ use crate::replies::{self, Outcome};
 pub(super) const VERSIONS: RangeInclusive<i16> = 0..=5;
 const PROTOCOL_SINCE: i16 = 5;
 
-pub(super) fn handle(context: Context, input: Decoder) -> protocol::wire::Result<Reply> {
+pub(super) fn handle(mut context: Context, input: Decoder) -> protocol::wire::Result<Reply> {
     let request: SyncGroupRequest = context.decode(input)?;
+    context.request.subject = Some(Resource::Group(request.group_id.clone()));
     let names_protocol = request.protocol_type.is_some() && request.protocol_name.is_some();
     if context.api_version >= PROTOCOL_SINCE && !names_protocol {
         return Ok(context.reply(&failed(ErrorCode::InconsistentGroupProtocol)));

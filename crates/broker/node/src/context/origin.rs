@@ -3,7 +3,7 @@
 use std::net::{IpAddr, SocketAddr};
 use std::sync::{Arc, OnceLock};
 
-use diagnosis::clients::Connection;
+use diagnosis::clients::{Connection, Reason};
 
 use crate::counters::software::Software;
 
@@ -19,6 +19,8 @@ pub struct Origin {
     pub software: OnceLock<Software>,
     /// The connection's place in the table of clients, under the id of its first authenticated request. `None` for another node.
     pub client: OnceLock<Option<Connection>>,
+    /// The trouble to record when a request closes the connection, instead of [`Reason::Disconnected`]. `None` records nothing.
+    pub closes_as: OnceLock<Option<Reason>>,
 }
 
 impl Origin {
@@ -30,6 +32,7 @@ impl Origin {
             port: peer.port(),
             software: OnceLock::new(),
             client: OnceLock::new(),
+            closes_as: OnceLock::new(),
         })
     }
 

@@ -175,7 +175,8 @@ pub(super) fn accept_brokers(
         let listener = TcpListener::from_std(bound.socket)?;
         let is_protected = protected.as_ref().is_some_and(|name| name.eq_ignore_ascii_case(&bound.name));
         let share = if is_protected { Share::Protected } else { Share::Common };
-        let gate = broker.node.connections.gate(&bound.name, share);
+        let gate =
+            broker.node.connections.gate(&bound.name, share).reporting_to(&broker.node.metrics.clients);
         let entrance = authenticator.gate(&bound.name).map_err(StartError::Failed)?;
         security.insert(Arc::clone(&bound.name), entrance.clone());
         let (broker, connections) = (Arc::clone(broker), connections.clone());

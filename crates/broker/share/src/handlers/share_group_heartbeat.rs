@@ -7,6 +7,7 @@ use std::ops::RangeInclusive;
 use std::sync::Arc;
 
 use coordinator::group::{GroupRequest, GroupResponse, ShareHeartbeat};
+use diagnosis::clients::Resource;
 use groups::replies::{self, Outcome};
 use model::ErrorCode;
 use network::connection::Reply;
@@ -20,8 +21,9 @@ use crate::Share;
 
 pub(super) const VERSIONS: RangeInclusive<i16> = 1..=1;
 
-pub(super) fn handle(context: Context, input: Decoder) -> protocol::wire::Result<Reply> {
+pub(super) fn handle(mut context: Context, input: Decoder) -> protocol::wire::Result<Reply> {
     let request: ShareGroupHeartbeatRequest = context.decode(input)?;
+    context.request.subject = Some(Resource::Group(request.group_id.clone()));
     if !replies::serves_share_groups(&context) {
         return Ok(context.reply(&failed(ErrorCode::UnsupportedVersion)));
     }

@@ -1,12 +1,20 @@
 //! The bounded state of one client. Times are seconds of the table's clock.
 
 use super::{
-    Client, INTERVAL_S, Identity, RECENT_S, Reason, Resource, TopicName, TopicUse, Traffic, Trouble, truncate,
+    Client, Failure, INTERVAL_S, Identity, RECENT_S, Reason, Resource, TopicName, TopicUse, Traffic, Trouble,
+    truncate,
 };
 
 /// Topics that are listed per client. Further ones count only towards its totals.
 pub(super) const TOPICS_MAX: usize = 16;
 pub(super) const TROUBLES_MAX: usize = 6;
+/// A pause of this length ends a series of retriable errors.
+const RETRY_GAP_S: u32 = 30;
+/// A series of retriable errors is reported once it has this length and count, which no failover or rebalance causes.
+const RETRIES_S: u32 = 90;
+const RETRIES_MIN: u64 = 10;
+/// A trouble without an occurrence for this long is the first of its reason to make room.
+const STALE_S: u32 = 60;
 /// Another partition replaces [`TopicEntry::probe`] if that one is not fetched for this long.
 const PROBE_S: u32 = 30;
 
@@ -15,6 +23,7 @@ const PROBE_S: u32 = 30;
 pub struct Occurrence<'a> {
     pub reason: Reason,
     pub resource: Resource<&'a str>,
+    pub failure: Option<Failure<&'static str>>,
     /// See [`Reason`].
     pub amount: u64,
     /// Formatted at most once a second.
@@ -30,7 +39,7 @@ impl std::fmt::Debug for Occurrence<'_> {
 impl<'a> Occurrence<'a> {
     #[must_use]
     pub fn new(reason: Reason, resource: Resource<&'a str>, detail: &'a dyn std::fmt::Display) -> Self {
-        Self { reason, resource, amount: 0, detail }
+        Self { reason, resource, failure: None, amount: 0, detail }
     }
 
     #[must_use]
@@ -87,11 +96,19 @@ struct Probe {
 struct TroubleEntry {
     reason: Reason,
     resource: Resource<Box<str>>,
+    failure: Option<Failure<&'static str>>,
     count: u64,
     largest: u64,
     detail: Box<str>,
     first_at: u32,
     last_at: u32,
+}
+
+impl TroubleEntry {
+    fn is_reported(&self) -> bool {
+        self.reason != Reason::RetriableError
+            || (self.count >= RETRIES_MIN && self.last_at.saturating_sub(self.first_at) >= RETRIES_S)
+    }
 }
 
 impl Entry {
@@ -144,32 +161,42 @@ impl Entry {
         Some(&mut self.topics[index])
     }
 
-    pub(super) fn note(&mut self, now: u32, Occurrence { reason, resource, amount, detail }: Occurrence<'_>) {
+    pub(super) fn note(&mut self, now: u32, occurrence: Occurrence<'_>) {
+        let Occurrence { reason, resource, failure, amount, detail } = occurrence;
         if reason == Reason::Throttled {
             self.throttled_ms.add(now, amount);
         }
-        let (resource, detail) = (resource.map(truncate), || truncate(&detail.to_string()).into());
-        let is_same = |it: &&mut TroubleEntry| it.reason == reason && it.resource.parts() == resource.parts();
+        let resource = resource.map(truncate);
+        let detail = || truncate(&detail.to_string()).into();
+        self.troubles.retain(|it| it.reason != Reason::RetriableError || now <= it.last_at + RETRY_GAP_S);
+        let is_same = |it: &&mut TroubleEntry| {
+            it.reason == reason && it.failure == failure && it.resource.parts() == resource.parts()
+        };
         if let Some(trouble) = self.troubles.iter_mut().find(is_same) {
             if trouble.last_at != now {
                 trouble.detail = detail();
             }
-            (trouble.count, trouble.largest, trouble.last_at) =
-                (trouble.count + 1, trouble.largest.max(amount), now);
+            trouble.count += 1;
+            trouble.largest = trouble.largest.max(amount);
+            trouble.last_at = now;
             return;
         }
         if self.troubles.len() == TROUBLES_MAX {
             // The reasons are declared with the most serious first.
-            self.troubles.sort_by_key(|it| (it.reason, std::cmp::Reverse(it.count)));
+            self.troubles
+                .sort_by_key(|it| (it.reason, it.last_at + STALE_S < now, std::cmp::Reverse(it.count)));
+            if reason >= Reason::RequestFailed && self.troubles.last().is_some_and(|it| it.reason < reason) {
+                return;
+            }
             self.troubles.pop();
         }
-        let (resource, detail) = (resource.map(Box::from), detail());
         self.troubles.push(TroubleEntry {
             reason,
-            resource,
+            resource: resource.map(Box::from),
+            failure,
             count: 1,
             largest: amount,
-            detail,
+            detail: detail(),
             first_at: now,
             last_at: now,
         });
@@ -187,7 +214,7 @@ impl Entry {
 
     /// Estimates how much an operator would miss the entry.
     pub(super) fn weight(&self, now: u32) -> u64 {
-        let troubles: u64 = self.troubles.iter().map(|trouble| trouble.count).sum();
+        let troubles: u64 = self.troubles.iter().filter(|it| it.is_reported()).map(|it| it.count).sum();
         let bytes = self.written.per_minute(now) + self.read.per_minute(now);
         10 * troubles
             + self.connections
@@ -210,6 +237,9 @@ impl Entry {
         let trouble = |it: &TroubleEntry| Trouble {
             reason: it.reason,
             resource: it.resource.map(str::to_owned),
+            failure: it
+                .failure
+                .map(|it| Failure { request: it.request.to_owned(), error: it.error.to_owned() }),
             count: it.count,
             largest: it.largest,
             detail: it.detail.to_string(),
@@ -226,7 +256,7 @@ impl Entry {
             new_producers,
             throttled_ms_per_minute: self.throttled_ms.per_minute(now),
             topics: self.topics.iter().map(topic).collect(),
-            troubles: self.troubles.iter().map(trouble).collect(),
+            troubles: self.troubles.iter().filter(|it| it.is_reported()).map(trouble).collect(),
         }
     }
 }

@@ -232,7 +232,7 @@ mod tests {
 
     #[test]
     fn memory_is_bounded() {
-        const { assert!(CLIENTS_MAX * Entry::BYTES_MAX < 15 << 20) };
+        const { assert!(CLIENTS_MAX * Entry::BYTES_MAX < 16 << 20) };
         let (table, long) = (Arc::default(), "é".repeat(10_000));
         let connection = connect(&table, 1, &format!("x{long}"));
         for name in (0..100).map(|number| format!("{number}{long}")) {
@@ -264,6 +264,21 @@ mod tests {
         assert_eq!(state(), Some((0, false)));
         table.advance(180 + RECENT_S);
         assert_eq!(state(), None);
+    }
+
+    #[test]
+    fn a_retriable_error_is_reported_only_if_it_lasts() {
+        let troubles = |seconds: &mut dyn Iterator<Item = u32>| {
+            let table: Arc<ClientTable> = Arc::default();
+            let connection = connect(&table, 1, "a");
+            for second in seconds {
+                table.advance(second);
+                connection.note(Occurrence::new(Reason::RetriableError, Resource::Topic("t"), &""));
+            }
+            table.report()[0].troubles.len()
+        };
+        assert_eq!(troubles(&mut (0..100)), 1);
+        assert_eq!(troubles(&mut (0..20).chain(60..80).chain(120..140)), 0, "three failovers");
     }
 
     #[test]

@@ -122,6 +122,7 @@ fn summary(findings: &[Finding], ranking: &Ranking, is_complete: bool) -> &'stat
         None if !is_complete => "No problem found, but some checks could not run.",
         None if ranking.is_partial() => "No problem found. Lag was checked in part.",
         None => ALL_IS_WELL,
+        Some(Severity::Note) => "No problem found, but see the notes.",
         Some(worst) if findings.iter().all(|it| it.area == Area::Clients || it.severity != worst) => {
             "The cluster works, but applications need attention."
         }

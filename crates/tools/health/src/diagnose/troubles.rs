@@ -7,8 +7,9 @@ use client::text::{plural, size, span};
 use diagnosis::clients::{Client, Reason, Resource, Trouble};
 use model::shell;
 
+use super::error_remedies;
 use super::facts::{Facts, counted, expiry, name};
-use crate::{Check, Finding, checks};
+use crate::{Check, Finding, Severity, checks};
 
 /// Fewer failures are a slip, or an instance that a deployment has replaced.
 const REPEATS_MIN: u64 = 3;
@@ -16,6 +17,8 @@ const REPEATS_MIN: u64 = 3;
 const DEPARTURES_MIN: u64 = 5;
 /// Departures and fencings within this many seconds may be one event that has hit many threads or requests.
 const BURST_S: u32 = 20;
+/// A client that fails less often than this may only be checking, as for a topic that it used before.
+const RARE_S: u64 = 120;
 const THROTTLED_MS_PER_MINUTE_MAX: u64 = 30_000;
 /// Limits the topics whose names are compared with all others.
 const NEW_TOPICS_MAX: usize = 100;
@@ -39,13 +42,15 @@ pub(super) fn evaluate(facts: &Facts) -> Vec<Finding> {
             Reason::AuthenticationFailed
             | Reason::Denied
             | Reason::UnsupportedVersion
+            | Reason::ConnectionRefused
             | Reason::Throttled
             | Reason::CertificateExpiring => Some((&client.identity.user, &trouble.detail)),
             _ => None,
         };
-        let incident = incidents
-            .entry((trouble.reason, &trouble.resource, cause))
-            .and_modify(|it| it.sum.merge(trouble));
+        // Without a resource, two clients with the same error need not have anything in common.
+        let is_own = trouble.reason >= Reason::ConnectionRefused && trouble.resource == Resource::Cluster;
+        let sender = is_own.then(|| client.identity.application());
+        let incident = incidents.entry((trouble.key(), cause, sender)).and_modify(|it| it.sum.merge(trouble));
         incident
             .or_insert_with(|| Incident { sum: trouble.clone(), clients: Vec::new() })
             .clients
@@ -119,7 +124,13 @@ impl Incident<'_> {
                 format!("Group {resource} refused client {who} {times}: {detail}"),
                 join_remedy(detail),
             ),
-            _ if self.sum.first_s_ago.saturating_sub(self.sum.last_s_ago) < BURST_S => return None,
+            Reason::ConnectionRefused => self.refused_connections(facts),
+            Reason::Disconnected => refused(
+                format!("Client {who} was disconnected {times}, last because {detail}"),
+                "Correct the client, or raise the limit if one is named.",
+            ),
+            _ if self.sum.duration_s() < BURST_S => return None,
+            Reason::RequestFailed | Reason::RetriableError => self.failed_requests(facts)?,
             Reason::Fenced => refused(
                 format!("Transactional id {resource} has fenced client {who} {times}"),
                 "Give each instance its own transactional.id. If there is only one, its transactions exceed transaction.timeout.ms.",
@@ -154,6 +165,62 @@ impl Incident<'_> {
             counted(self.sum.count, "time", "times"),
             span(self.sum.first_s_ago.max(1).into())
         )
+    }
+
+    /// Reports an error that has no rule of its own.
+    fn failed_requests(&self, facts: &Facts) -> Option<Finding> {
+        let Trouble { resource, count, detail, .. } = &self.sum;
+        let failure = self.sum.failure.as_ref()?;
+        let is_missing_topic = failure.request == "Metadata" && failure.error == "UNKNOWN_TOPIC_OR_PARTITION";
+        let (kind, name) = resource.parts();
+        if is_missing_topic && facts.topics.contains(name) {
+            return None;
+        }
+        let about = match resource {
+            Resource::Cluster => String::new(),
+            _ => format!(" for {} {name}", kind.replace('-', " ")),
+        };
+        let mut message = format!(
+            "Client {} got {} from {}{about} {}",
+            self.who(),
+            failure.error,
+            failure.request,
+            self.times()
+        );
+        if !detail.is_empty() {
+            message.push_str(&format!(": {}", detail.trim_end_matches('.')));
+        }
+        let mut finding = self.finding(checks::REQUESTS_FAIL, message);
+        if let Some(remedy) = error_remedies::remedy(failure) {
+            finding = finding.with_remedy(remedy);
+        }
+        let is_rare = u64::from(self.sum.duration_s()) > RARE_S * (count - 1);
+        if failure.request.contains("Describe") || (is_missing_topic && is_rare) {
+            finding.remedy.push_str(" If the client only checks for it, nothing is wrong.");
+            finding.severity = Severity::Note;
+        }
+        Some(finding)
+    }
+
+    /// A refused connection has no client id, so this names the clients that are connected from its address.
+    fn refused_connections(&self, facts: &Facts) -> Finding {
+        let address = self.clients[0].0.identity.address;
+        let mut message = format!(
+            "Brokers refused or delayed a connection from {address} {}: {}",
+            self.times(),
+            self.sum.detail
+        );
+        let neighbours =
+            facts.clients.iter().filter(|it| it.identity.address == address && it.connections > 0);
+        if let Some(client) = neighbours.max_by_key(|it| it.connections) {
+            let connections = counted(client.connections, "connection", "connections");
+            message.push_str(&format!(
+                ". Of its clients, {} has the most: {connections}",
+                name(&client.identity)
+            ));
+        }
+        self.finding(checks::CLIENT_REFUSED, message)
+            .with_remedy("Make the clients at that address reuse their connections, or raise the limit.")
     }
 
     fn refused_batches(&self) -> Finding {
