@@ -5,6 +5,7 @@ mod answers;
 mod authentication;
 mod consume;
 mod debug_bundle;
+mod diagnosis;
 mod divergence;
 mod doctor;
 mod encodings;

@@ -60,6 +60,26 @@ fn group_lag_is_reported_in_records_and_seconds() {
 }
 
 #[test]
+fn a_setting_keeps_only_the_series_per_group_and_topic() {
+    let broker = BrokerProcess::start(&[KEEPS_OLD_RECORDS, "ottla.metrics.group.partitions.enable=false"]);
+    let mut client = broker.client();
+    client.create_topic(topic("orders", 2, 1));
+    for partition in 0..2 {
+        client.produce("orders", partition, RawBatch::of(&["0", "1", "2"], LONG_AGO_MS));
+        client.commit_offset("billing", "orders", partition, 1);
+    }
+    let labels = [("consumergroup", "billing"), ("topic", "orders")];
+    let samples = scrape(&broker);
+    assert_eq!(samples.value("kafka_consumergroup_lag_sum", &labels), 4.0);
+    assert!(samples.value("ottla_group_lag_seconds_max", &labels) > 86_400.0);
+    for path in ["/metrics", "/public_metrics", "/metrics/kminion"] {
+        let body = get(broker.metrics_address().unwrap(), path).body;
+        let series = body.lines().find(|line| line.contains("\"billing\"") && line.contains("partition"));
+        assert_eq!(series.filter(|line| !line.starts_with("ottla_group_partitions")), None, "{path}");
+    }
+}
+
+#[test]
 fn lag_in_seconds_includes_records_that_are_only_in_tiered_storage() {
     let (store, started_s) = (RemoteStore::new(), UNIX_EPOCH.elapsed().unwrap().as_secs_f64());
     let broker = BrokerProcess::start(&store.settings(&[KEEPS_OLD_RECORDS]));

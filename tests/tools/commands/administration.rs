@@ -68,7 +68,7 @@ fn a_group_shows_its_lag_and_the_owner_of_each_partition() {
     );
     let unowned = json!({
         "topic": "orders", "partition": 0, "committed": 1, "end": 3, "lag": 2, "member": null, "client": null, "host": null,
-        "progress": "unsubscribed", "lost": 0,
+        "progress": "unsubscribed", "lost": 0, "needs_attention": false,
     });
     assert_eq!(group["offsets"][1], unowned);
     assert!(text.contains(", lag 2\n") && text.contains("COMMITTED"), "{text}");

@@ -4,6 +4,7 @@ use serde_json::json;
 use tests::broker_process::BrokerProcess;
 use tests::browser::Browser;
 use tests::tool;
+use tests::wait::until;
 
 use super::http::Console;
 
@@ -72,4 +73,57 @@ fn a_lag_check_is_no_reader_of_the_topic() {
     assert_eq!((uses("writes"), uses("reads")), (1, 0));
     broker.ottla(&["consume", "orders"]).succeeds();
     assert_eq!(uses("reads"), 1);
+}
+
+#[test]
+#[ignore = "tier 2: needs chromium"]
+fn a_finding_leads_to_the_group_with_its_timeline_records_and_a_reset_of_one_partition() {
+    let ((broker, console), mut browser) = (start(), Browser::start());
+    broker.ottla(&["produce", "orders", "--partition", "1"]).stdin("d\ne\n").succeeds();
+    broker.client().commit_offset("billing", "orders", 1, 2);
+    broker.client().commit_offset("billing", "orders", 1, 0);
+    broker.ottla(&["config", "set", "group:billing", "ottla.group.expected.delay.ms=60000"]).succeeds();
+    broker.ottla(&["topic", "trim", "orders:0", "--before", "2", "--yes"]).succeeds();
+    let has_text = |selector: &str, words: &str| {
+        format!("document.querySelector('{selector}')?.textContent.includes('{words}')")
+    };
+    browser.open(&console.url());
+    browser.wait_for(&has_text(".findings summary strong", "group billing"));
+    browser.run("document.querySelector('.findings .remedy a').click()");
+    browser.wait_for(&has_text(".findings.open", "orders-0"));
+    browser.wait_for(&has_text(".timeline", "from 2 to 0"));
+    let records = browser.run("document.querySelector('td[data-label=Unread] a').getAttribute('href')");
+    assert_eq!(records, "/topics/orders/messages?partition=0&from=offset&offset=2");
+
+    browser.run("document.querySelector('[aria-label=\"Reset orders-1\"]').click()");
+    browser.type_into("details.panel input[required]", "1");
+    browser.run("document.querySelector('details.panel form').requestSubmit()");
+    browser.wait_for("document.querySelectorAll('details.panel tbody tr').length === 1");
+    browser.run("[...document.querySelectorAll('details.panel button')].at(-1).click()");
+    let committed = |partition: i64| {
+        let page = console.get("/groups/billing");
+        let mut positions = page["positions"].as_array().unwrap().iter();
+        positions.find(|it| it["partition"] == partition).unwrap()["committed"].clone()
+    };
+    until("the offset is reset", || committed(1) == 1);
+    assert_eq!(committed(0), 1);
+
+    browser.open(&format!("{}/topics/orders", console.url()));
+    browser.wait_for(&has_text(".retention", "Retention 7 d"));
+    assert_eq!(browser.console_errors(), Vec::<String>::new());
+}
+
+#[test]
+#[ignore = "tier 2: needs chromium"]
+fn numbered_clients_share_a_row() {
+    let ((broker, console), mut browser) = (start(), Browser::start());
+    for number in 1..=12 {
+        let id = format!("client.id=producer-{number}");
+        broker.ottla(&["produce", "orders", "--value", "x", "-X", &id]).succeeds();
+    }
+    browser.open(&format!("{}/clients", console.url()));
+    let rows = "[...document.querySelectorAll('td[data-label=Client]')].map((it) => it.textContent).filter((it) => it.includes('producer-'))";
+    browser.wait_for(&format!(
+        "{rows}.length === 1 && {rows}[0].includes('12 clients, producer-1 to producer-12')"
+    ));
 }

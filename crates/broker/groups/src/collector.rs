@@ -3,6 +3,7 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
+use config::keys;
 use coordinator::group::GroupSnapshot;
 use metadata::MetadataImage;
 use metric_catalog::Collector;
@@ -12,7 +13,8 @@ use node::Node;
 use timebase::Now;
 
 use crate::Groups;
-use crate::lag::{LagMeter, Lookups, add_share_positions};
+use crate::lag::{LagMeter, Lookups, Survey};
+use crate::progress::{Part, Sampler};
 
 #[derive(Debug)]
 pub(crate) struct GroupCollector {
@@ -22,7 +24,8 @@ pub(crate) struct GroupCollector {
 
 impl GroupCollector {
     pub(crate) fn new(service: Arc<Groups>) -> Self {
-        Self { service, lag: LagMeter::default() }
+        let lag = LagMeter::new(service.progress.memory.bytes_max(Part::MetricTimestamps));
+        Self { service, lag }
     }
 }
 
@@ -31,85 +34,104 @@ impl Collector for GroupCollector {
         if !families.has_details() {
             return;
         }
-        let node = &*self.service.node;
-        let mut groups = self.service.coordinator.snapshot();
-        collect_counts(&groups, families);
-        collect_types(&groups, families);
-        let rebalances = self.service.coordinator.rebalances();
+        let service = &*self.service;
+        let node = &*service.node;
+        let rebalances = service.coordinator.rebalances();
         families.set(catalog::CLASSIC_REBALANCES, &[], rebalances.classic());
         families.set(catalog::CONSUMER_REBALANCES, &[], rebalances.consumer());
-        let shares = add_share_positions(node, self.service.share_positions.get(), &mut groups);
+        let survey = Survey::take(service);
         let image = node.image();
-        let mut lookups = self.lag.begin(node, &image, &groups, shares, now);
-        self.service.lag_history.latest().iter().for_each(|group| collect_states(group, families));
+        let mut lookups = self.lag.begin(&survey, now);
+        let mut sampler = Sampler::new(service, &survey);
+        let mut counts = Counts::default();
         let coordinator = node.node_id.to_string();
-        for group in &groups {
+        service.coordinator.visit_groups(|group| {
+            counts.add(&group);
+            let group = survey.complete(group);
             families.set(catalog::GROUP_MEMBERS, &[&group.group_id], group.members);
             let labels = [&*group.group_id, group.group_type, group.state, &*coordinator];
             families.set(catalog::GROUP_INFO, &labels, 1);
-            collect_offsets(node, &image, group, &mut lookups, families);
-        }
+            collect_offsets(node, &image, &group, &mut lookups, families);
+            collect_states(&service.progress.report(&sampler.sample(&group)), families);
+        });
+        counts.collect(families);
+        service.progress.memory.set(Part::MetricTimestamps, self.lag.bytes());
     }
 }
 
 fn collect_states(group: &diagnosis::progress::Group, families: &mut Families) {
-    let (mut states, mut lost) = (HashMap::<_, usize>::new(), HashMap::<_, i64>::new());
+    let mut states = HashMap::<_, usize>::new();
+    let mut topics = HashMap::<_, (i64, bool)>::new();
     for partition in &group.partitions {
         *states.entry((&*partition.topic, partition.state.name())).or_default() += 1;
-        let sum = lost.entry(&*partition.topic).or_default();
-        *sum = sum.saturating_add(partition.lost);
+        let (lost, needs_attention) = topics.entry(&*partition.topic).or_default();
+        *lost = lost.saturating_add(partition.lost);
+        *needs_attention |= partition.needs_attention();
     }
     for ((topic, state), count) in states {
         families.set(catalog::GROUP_PARTITIONS, &[&group.id, topic, state], count);
     }
-    for (topic, records) in lost {
-        families.set(catalog::GROUP_LOST, &[&group.id, topic], records);
+    for (topic, (lost, needs_attention)) in topics {
+        families.set(catalog::GROUP_LOST, &[&group.id, topic], lost);
+        families.set(catalog::GROUP_NEEDS_ATTENTION, &[&group.id, topic], needs_attention);
     }
 }
 
-fn collect_counts(groups: &[GroupSnapshot], families: &mut Families) {
-    families.set(catalog::GROUPS, &[], groups.len());
-    let states: [(&'static Metric, &str); 5] = [
-        (catalog::GROUPS_STABLE, "Stable"),
-        (catalog::GROUPS_PREPARING, "PreparingRebalance"),
-        (catalog::GROUPS_COMPLETING, "CompletingRebalance"),
-        (catalog::GROUPS_EMPTY, "Empty"),
-        (catalog::GROUPS_DEAD, "Dead"),
-    ];
-    for (metric, state) in states {
-        families.set(metric, &[], groups.iter().filter(|group| group.state == state).count());
-    }
-    let offsets = groups.iter().map(|group| group.offsets.len()).sum::<usize>();
-    families.set(catalog::GROUP_OFFSETS, &[], offsets);
-    families.set(catalog::OFFSETS, &[], offsets);
+#[derive(Default)]
+struct Counts {
+    /// By type and state.
+    groups: HashMap<(&'static str, &'static str), usize>,
+    offsets: usize,
 }
 
-/// By type, and for each type by every state that its groups can be in: a state without groups is reported as 0.
-fn collect_types(groups: &[GroupSnapshot], families: &mut Families) {
-    let types: [(&'static Metric, &str, &[&str]); 4] = [
-        (
-            catalog::CLASSIC_GROUPS,
-            "classic",
-            &["PreparingRebalance", "CompletingRebalance", "Stable", "Empty", "Dead"],
-        ),
-        (catalog::CONSUMER_GROUPS, "consumer", &["Empty", "Assigning", "Reconciling", "Stable", "Dead"]),
-        (catalog::SHARE_GROUPS, "share", &["Empty", "Stable", "Dead"]),
-        (
-            catalog::STREAMS_GROUPS,
-            "streams",
-            &["Empty", "NotReady", "Assigning", "Reconciling", "Stable", "Dead"],
-        ),
-    ];
-    for (metric, name, states) in types {
-        let groups_of_type: Vec<&GroupSnapshot> =
-            groups.iter().filter(|group| group.group_type == name).collect();
-        families.set(catalog::GROUPS_BY_PROTOCOL, &[name], groups_of_type.len());
-        for &state in states {
-            families.set(
-                metric,
-                &[state],
-                groups_of_type.iter().filter(|group| group.state == state).count(),
-            );
+impl Counts {
+    fn add(&mut self, group: &GroupSnapshot) {
+        *self.groups.entry((group.group_type, group.state)).or_default() += 1;
+        self.offsets += group.offsets.len();
+    }
+
+    fn count(&self, is_counted: impl Fn(&str, &str) -> bool) -> usize {
+        self.groups.iter().filter(|((kind, state), _)| is_counted(kind, state)).map(|(_, count)| count).sum()
+    }
+
+    fn collect(&self, families: &mut Families) {
+        families.set(catalog::GROUPS, &[], self.count(|_, _| true));
+        let states: [(&'static Metric, &str); 5] = [
+            (catalog::GROUPS_STABLE, "Stable"),
+            (catalog::GROUPS_PREPARING, "PreparingRebalance"),
+            (catalog::GROUPS_COMPLETING, "CompletingRebalance"),
+            (catalog::GROUPS_EMPTY, "Empty"),
+            (catalog::GROUPS_DEAD, "Dead"),
+        ];
+        for (metric, state) in states {
+            families.set(metric, &[], self.count(|_, it| it == state));
+        }
+        families.set(catalog::GROUP_OFFSETS, &[], self.offsets);
+        families.set(catalog::OFFSETS, &[], self.offsets);
+        self.collect_types(families);
+    }
+
+    /// By type, and for each type by every state that its groups can be in: a state without groups is reported as 0.
+    fn collect_types(&self, families: &mut Families) {
+        let types: [(&'static Metric, &str, &[&str]); 4] = [
+            (
+                catalog::CLASSIC_GROUPS,
+                "classic",
+                &["PreparingRebalance", "CompletingRebalance", "Stable", "Empty", "Dead"],
+            ),
+            (catalog::CONSUMER_GROUPS, "consumer", &["Empty", "Assigning", "Reconciling", "Stable", "Dead"]),
+            (catalog::SHARE_GROUPS, "share", &["Empty", "Stable", "Dead"]),
+            (
+                catalog::STREAMS_GROUPS,
+                "streams",
+                &["Empty", "NotReady", "Assigning", "Reconciling", "Stable", "Dead"],
+            ),
+        ];
+        for (metric, name, states) in types {
+            families.set(catalog::GROUPS_BY_PROTOCOL, &[name], self.count(|kind, _| kind == name));
+            for &state in states {
+                families.set(metric, &[state], self.count(|kind, it| kind == name && it == state));
+            }
         }
     }
 }
@@ -119,6 +141,8 @@ fn collect_types(groups: &[GroupSnapshot], families: &mut Families) {
 struct TopicTotals {
     offsets: i64,
     lag: Option<i64>,
+    /// The largest lag in time.
+    seconds: Option<f64>,
 }
 
 fn collect_offsets(
@@ -128,20 +152,25 @@ fn collect_offsets(
     lookups: &mut Lookups<'_>,
     families: &mut Families,
 ) {
+    let has_partitions = node.config.get_bool(keys::OTTLA_METRICS_GROUP_PARTITIONS_ENABLE);
     let mut sums: HashMap<&Arc<str>, TopicTotals> = HashMap::new();
     for (topic, index, committed) in group.offsets.iter().filter(|(topic, ..)| image.topic(topic).is_some()) {
-        let number = index.to_string();
-        let labels = [&*group.group_id, &**topic, &*number];
-        families.set(catalog::GROUP_OFFSET, &labels, committed.0);
+        let (lag, seconds) = lookups.lag(node, image, &group.group_id, (topic, *index), *committed).unzip();
+        let seconds = seconds.flatten();
         let sum = sums.entry(topic).or_default();
         // Clients may commit any number.
         sum.offsets = sum.offsets.saturating_add(committed.0);
-        let Some((lag, seconds)) = lookups.lag(node, image, &group.group_id, (topic, *index), *committed)
-        else {
+        sum.lag = sum.lag.into_iter().chain(lag).reduce(i64::saturating_add);
+        sum.seconds = sum.seconds.into_iter().chain(seconds).reduce(f64::max);
+        if !has_partitions {
             continue;
-        };
-        sum.lag = Some(sum.lag.unwrap_or(0).saturating_add(lag));
-        families.set(catalog::GROUP_LAG, &labels, lag);
+        }
+        let number = index.to_string();
+        let labels = [&*group.group_id, &**topic, &*number];
+        families.set(catalog::GROUP_OFFSET, &labels, committed.0);
+        if let Some(lag) = lag {
+            families.set(catalog::GROUP_LAG, &labels, lag);
+        }
         if let Some(seconds) = seconds {
             families.set(catalog::GROUP_LAG_SECONDS, &labels, seconds);
             families.set(catalog::GROUP_LAG_MS, &labels, seconds * 1e3);
@@ -153,6 +182,9 @@ fn collect_offsets(
         families.set(catalog::GROUP_OFFSET_SUM, &labels, sum.offsets);
         if let Some(lag) = sum.lag {
             families.set(catalog::GROUP_LAG_SUM, &labels, lag);
+        }
+        if let Some(seconds) = sum.seconds {
+            families.set(catalog::GROUP_LAG_SECONDS_MAX, &labels, seconds);
         }
     }
 }
@@ -174,10 +206,11 @@ mod tests {
             ..GroupSnapshot::default()
         };
         let mut families = Families::new(Dialect::Kafka);
-        collect_counts(
-            &[group("Stable", &[1, 2]), group("Empty", &[3]), group("Stable", &[])],
-            &mut families,
-        );
+        let mut counts = Counts::default();
+        [group("Stable", &[1, 2]), group("Empty", &[3]), group("Stable", &[])]
+            .iter()
+            .for_each(|it| counts.add(it));
+        counts.collect(&mut families);
         let text = families.encode().into_text();
         for (metric, count) in [
             (catalog::GROUPS, 3),

@@ -1,5 +1,6 @@
 //! The group coordinator: one shard for each partition of `__consumer_offsets` that this broker leads.
 
+use std::collections::HashMap;
 use std::sync::{Arc, OnceLock};
 
 use arc_swap::ArcSwap;
@@ -11,11 +12,12 @@ use coordinator::group::{
 };
 use coordinator::runtime::{Runtime, Submitted};
 use metadata::{MetadataDelta, MetadataImage, TopicImage};
-use model::{ApiError, Compression, ErrorCode, Offset, ProducerEpoch, ProducerId, clamp};
+use model::{ApiError, Compression, ErrorCode, Millis, Offset, ProducerEpoch, ProducerId, clamp};
 use node::controller_channel::ControllerChannel;
 use node::shards::{self, Shards, StateTopic};
 use node::topics::{self, CONSUMER_OFFSETS};
 use node::{Node, clock};
+use parking_lot::Mutex;
 
 use crate::group_cluster as cluster;
 use crate::handover::{Handover, Subscription};
@@ -30,6 +32,8 @@ pub struct GroupCoordinator {
     topic: OffsetsTopicConfig,
     commit_timeout_ms: u64,
     rebalances: Arc<Rebalances>,
+    /// When each shard was last loaded.
+    loaded_at: Arc<Mutex<HashMap<i32, Millis>>>,
     handover: OnceLock<Arc<dyn Handover>>,
 }
 
@@ -60,6 +64,7 @@ impl GroupCoordinator {
             StateTopic { name: CONSUMER_OFFSETS, partitions: topic.partitions, compression: codec };
         let cluster = Arc::<ArcSwap<Cluster>>::default();
         let rebalances = Arc::<Rebalances>::default();
+        let loaded_at = Arc::<Mutex<HashMap<_, _>>>::default();
         let new_shard = {
             let (config, cluster, rebalances) =
                 (shard_config(config), Arc::clone(&cluster), Arc::clone(&rebalances));
@@ -70,7 +75,9 @@ impl GroupCoordinator {
         };
         let after_load = {
             let (cluster, live) = (Arc::clone(&cluster), Arc::clone(&node.live));
+            let loaded_at = Arc::clone(&loaded_at);
             move |runtime: &Runtime<GroupShard>, partition| {
+                loaded_at.lock().insert(partition, clock::now());
                 // The cluster may have changed while the shard was loading.
                 let changed = GroupRequest::ClusterChanged(Cluster::clone(&cluster.load()));
                 drop(runtime.submit(partition, clock::read(), changed));
@@ -84,6 +91,7 @@ impl GroupCoordinator {
             topic,
             commit_timeout_ms: commit_timeout_ms(config),
             rebalances,
+            loaded_at,
             handover: OnceLock::new(),
         }
     }
@@ -153,29 +161,32 @@ impl GroupCoordinator {
         self.shards.submit_to_all(request)
     }
 
-    /// Returns a snapshot of this broker's groups for metrics, skipping shards that are still loading. Each
-    /// shard is queried in chunks, so that it can serve members in between.
-    #[must_use]
-    pub fn snapshot(&self) -> Vec<GroupSnapshot> {
-        let mut groups = Vec::new();
+    /// Passes a snapshot of each of this broker's groups to `visit`, skipping shards that are still loading. Each
+    /// shard is queried in chunks, so that it can serve members in between, and few offsets are copied at a time.
+    pub(crate) fn visit_groups(&self, mut visit: impl FnMut(GroupSnapshot)) {
         for partition in self.shards.runtime.partitions() {
             let ask = |request| self.shards.submit(partition, request);
-            let Submitted::Done(Ok(GroupResponse::GroupIds(mut left))) = ask(GroupRequest::GroupIds) else {
+            let Submitted::Done(Ok(GroupResponse::GroupIds(group_ids))) = ask(GroupRequest::GroupIds) else {
                 continue;
             };
+            let mut left = &*group_ids;
             while !left.is_empty() {
                 let group_ids = left.iter().take(SNAPSHOT_GROUPS).cloned().collect();
                 match ask(GroupRequest::Snapshot { group_ids }) {
                     Submitted::Done(Ok(GroupResponse::Snapshot(snapshot))) if snapshot.answered > 0 => {
-                        left.drain(..snapshot.answered);
-                        groups.extend(snapshot.groups);
+                        left = &left[snapshot.answered..];
+                        snapshot.groups.into_iter().for_each(&mut visit);
                     }
                     // Leadership was lost.
                     _ => break,
                 }
             }
         }
-        groups
+    }
+
+    /// Returns the Unix time since which this broker has coordinated the group.
+    pub(crate) fn loaded_at(&self, group_id: &str) -> Millis {
+        self.loaded_at.lock().get(&self.partition_for(group_id)).copied().unwrap_or_else(clock::now)
     }
 
     #[must_use]

@@ -2,14 +2,13 @@
 
 mod end_history;
 mod shares;
+mod survey;
 
-use std::cell::RefCell;
-use std::collections::{BTreeSet, HashMap};
+use std::collections::HashMap;
 use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
-use coordinator::group::GroupSnapshot;
 use metadata::MetadataImage;
 use model::batch::{BATCH_HEADER_LEN, BatchHeader, TimestampType};
 use model::{Millis, Offset, TopicPartition};
@@ -18,8 +17,8 @@ use replication::{Partition, ReadRequest};
 use tokio::runtime::Handle;
 
 use end_history::EndHistory;
-pub(crate) use shares::ShareProgress;
 pub use shares::{SharePosition, SharePositions};
+pub(crate) use survey::Survey;
 
 /// Records whose timestamps are looked up in one measurement. The others keep their last age, and take turns.
 const LOOKUPS_MAX: usize = 1000;
@@ -27,6 +26,9 @@ const LOOKUPS_MAX: usize = 1000;
 const LEADERS_TIMEOUT: Duration = Duration::from_secs(1);
 /// Consecutive transaction markers that are skipped in search of the next record.
 const MARKERS_MAX: usize = 16;
+
+/// The memory of an entry of [`Timestamps`], with the spare room of the table.
+const TIMESTAMP_BYTES: usize = 192;
 
 /// By group, topic and partition.
 type Timestamps = HashMap<(Arc<str>, Arc<str>, i32), Measured>;
@@ -44,7 +46,7 @@ struct Measured {
 
 /// Spreads the lookups over measurements, so that no partition waits for ever.
 #[derive(Debug, Default)]
-struct Turns {
+pub(crate) struct Turns {
     /// The number of the first lookup that this measurement makes.
     first: usize,
     /// The number of lookups that it has wanted.
@@ -52,29 +54,15 @@ struct Turns {
 }
 
 impl Turns {
-    fn advance(&mut self) {
+    pub(crate) fn advance(&mut self) {
         let next = self.first + LOOKUPS_MAX;
         *self = Self { first: if next < self.wanted { next } else { 0 }, wanted: 0 };
     }
 
-    fn take(&mut self) -> bool {
+    pub(crate) fn take(&mut self) -> bool {
         self.wanted += 1;
         (self.first..self.first + LOOKUPS_MAX).contains(&(self.wanted - 1))
     }
-}
-
-/// Fills in the offsets of the share groups among `groups`. Blocks while it asks the share coordinators.
-pub(crate) fn add_share_positions(
-    node: &Node,
-    source: Option<&Arc<dyn SharePositions>>,
-    groups: &mut [GroupSnapshot],
-) -> ShareProgress {
-    let progress = RefCell::default();
-    if let Some(source) = source {
-        wait_for(node, shares::read(&**source, groups, &progress));
-        groups.iter_mut().for_each(|group| group.offsets.sort());
-    }
-    progress.into_inner()
 }
 
 /// Blocks until other brokers have responded, or [`LEADERS_TIMEOUT`] has passed.
@@ -85,35 +73,37 @@ pub(crate) fn wait_for<T>(node: &Node, responses: impl Future<Output = T>) -> Op
 }
 
 /// The state that carries over from one measurement to the next.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(crate) struct LagMeter {
     timestamps: Timestamps,
+    /// Further partitions have no lag in time.
+    timestamps_max: usize,
     turns: Turns,
     remote_ends: EndHistory,
 }
 
 impl LagMeter {
-    /// Begins a measurement of `groups`. Blocks while it asks other brokers for end offsets.
-    pub(crate) fn begin(
-        &mut self,
-        node: &Node,
-        image: &MetadataImage,
-        groups: &[GroupSnapshot],
-        shares: ShareProgress,
-        now: Millis,
-    ) -> Lookups<'_> {
-        self.remote_ends.update(remote_ends(node, image, groups), now);
+    pub(crate) fn new(bytes_max: usize) -> Self {
+        Self {
+            timestamps: Timestamps::new(),
+            timestamps_max: bytes_max / TIMESTAMP_BYTES,
+            turns: Turns::default(),
+            remote_ends: EndHistory::default(),
+        }
+    }
+
+    /// Begins a measurement of the surveyed groups.
+    pub(crate) fn begin<'a>(&'a mut self, survey: &'a Survey, now: Millis) -> Lookups<'a> {
+        self.remote_ends
+            .update(survey.remote_logs.iter().map(|(id, log)| (id.clone(), log.clone())).collect(), now);
         self.timestamps.retain(|_, measured| std::mem::take(&mut measured.is_used));
         self.timestamps.shrink_to(2 * self.timestamps.len());
         self.turns.advance();
-        Lookups {
-            shares,
-            reads_timestamps: true,
-            remote_ends: &self.remote_ends,
-            timestamps: &mut self.timestamps,
-            turns: &mut self.turns,
-            now,
-        }
+        Lookups { survey, reads_timestamps: true, meter: self, now }
+    }
+
+    pub(crate) fn bytes(&self) -> usize {
+        self.timestamps.len() * TIMESTAMP_BYTES
     }
 }
 
@@ -128,68 +118,16 @@ pub(crate) fn local_replica(
     node.replicas.topic_by_id(topic.id)?.partition(index)
 }
 
-/// Asks the leaders for the start and end offsets of the partitions that `groups` read and that have no replica here.
-fn remote_ends(
-    node: &Node,
-    image: &MetadataImage,
-    groups: &[GroupSnapshot],
-) -> Vec<(TopicPartition, Option<Range<Offset>>)> {
-    let committed = groups.iter().flat_map(|group| &group.offsets).map(|(topic, index, _)| (topic, *index));
-    let assigned = groups.iter().flat_map(|group| &group.owners).flat_map(|owner| &owner.partitions);
-    let wanted: BTreeSet<TopicPartition> = committed
-        .chain(assigned.map(|(topic, index)| (topic, *index)))
-        .filter(|(topic, index)| local_replica(node, image, topic, *index).is_none())
-        .map(|(topic, partition)| TopicPartition { topic: Arc::clone(topic), partition })
-        .collect();
-    if wanted.is_empty() {
-        return Vec::new();
-    }
-    let mut ranges =
-        wait_for(node, node.end_offsets.ranges(wanted.iter().cloned().collect())).unwrap_or_default();
-    let with_range = |id: TopicPartition| {
-        let range = ranges.remove(&id).and_then(Result::ok);
-        (id, range)
-    };
-    wanted.into_iter().map(with_range).collect()
-}
-
 /// One measurement. It reuses the timestamps of the last one for offsets that have not changed.
 pub(crate) struct Lookups<'a> {
-    pub(crate) shares: ShareProgress,
+    pub(crate) survey: &'a Survey,
     /// Whether records are read for their timestamps. Otherwise the lag in time may be unknown.
     pub(crate) reads_timestamps: bool,
-    remote_ends: &'a EndHistory,
-    timestamps: &'a mut Timestamps,
-    turns: &'a mut Turns,
+    meter: &'a mut LagMeter,
     now: Millis,
 }
 
 impl Lookups<'_> {
-    /// Returns a partition's offsets from its start to its high watermark, and whether this broker has a replica.
-    pub(crate) fn log(
-        &self,
-        node: &Node,
-        image: &MetadataImage,
-        id: &TopicPartition,
-    ) -> Option<(Range<Offset>, bool)> {
-        let Some(partition) = local_replica(node, image, &id.topic, id.partition) else {
-            return Some((self.remote_ends.position(id, Offset(0))?.0, false));
-        };
-        let status = partition.status().filter(|status| status.is_end_known)?;
-        Some((status.log_start_offset..status.high_watermark, true))
-    }
-
-    /// Returns whether the last lookup by [`Self::lag`] found nothing but transaction markers.
-    pub(crate) fn has_only_markers(&self, group: &Arc<str>, id: &TopicPartition) -> bool {
-        let measured = self.timestamps.get(&(Arc::clone(group), Arc::clone(&id.topic), id.partition));
-        measured.is_some_and(|measured| matches!(measured.next, NextBatch::OnlyMarkers { .. }))
-    }
-
-    /// Returns the offset of a share group's oldest unfinished record.
-    pub(crate) fn share_start(&self, group: &Arc<str>, id: &TopicPartition) -> Option<Offset> {
-        self.shares.starts.get(&(Arc::clone(group), Arc::clone(&id.topic), id.partition)).copied()
-    }
-
     /// Returns the group's lag in offsets and, if it is known, the age in seconds of its oldest unfinished record. Deleted records do not count.
     pub(crate) fn lag(
         &mut self,
@@ -200,11 +138,11 @@ impl Lookups<'_> {
         committed: Offset,
     ) -> Option<(i64, Option<f64>)> {
         let key = (Arc::clone(group), Arc::clone(topic), index);
-        let oldest = self.shares.starts.get(&key).copied().unwrap_or(committed);
+        let oldest = self.survey.shares.starts.get(&key).copied().unwrap_or(committed);
         let Some(partition) = local_replica(node, image, topic, index) else {
             let id = TopicPartition { topic: Arc::clone(topic), partition: index };
-            let lag = length(&self.remote_ends.position(&id, committed)?.0);
-            let since = self.remote_ends.position(&id, oldest)?.1.filter(|_| lag > 0);
+            let lag = length(&self.meter.remote_ends.position(&id, committed)?.0);
+            let since = self.meter.remote_ends.position(&id, oldest)?.1.filter(|_| lag > 0);
             return Some((lag, since.map_or(Some(0.0), |since| seconds_since(since.0, self.now))));
         };
         let status = partition.status().filter(|status| status.is_end_known)?;
@@ -223,11 +161,14 @@ impl Lookups<'_> {
         if !self.reads_timestamps {
             return None;
         }
-        let known = self.timestamps.get(&key).copied();
+        let known = self.meter.timestamps.get(&key).copied();
+        if known.is_none() && self.meter.timestamps.len() >= self.meter.timestamps_max {
+            return None;
+        }
         let next = match known.filter(|it| it.offset == unread.start).map(|it| it.next) {
             Some(next @ NextBatch::Records { .. }) => Some(next),
             Some(next @ NextBatch::OnlyMarkers { end }) if end == unread.end => Some(next),
-            _ => self.turns.take().then(|| next_batch(partition, unread.clone(), self.now)).flatten(),
+            _ => self.meter.turns.take().then(|| next_batch(partition, unread.clone(), self.now)).flatten(),
         };
         let measured = next.map(|next| {
             let seconds = match next {
@@ -238,7 +179,7 @@ impl Lookups<'_> {
         });
         // A missing series would look like a group that is up to date.
         let measured = measured.or(known)?;
-        self.timestamps.insert(key, Measured { is_used: true, ..measured });
+        self.meter.timestamps.insert(key, Measured { is_used: true, ..measured });
         measured.seconds
     }
 }

@@ -4,13 +4,12 @@
 //! between them and the protocol.
 
 mod collector;
-mod departures;
 pub mod group_cluster;
 pub mod group_coordinator;
 mod handlers;
 mod handover;
 mod lag;
-pub mod lag_sampler;
+pub mod lag_charts;
 mod local_groups;
 mod orphans;
 mod progress;
@@ -18,7 +17,7 @@ pub mod replies;
 mod streams_topics;
 mod timestamps;
 
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, OnceLock, Weak};
 
 use futures_util::future::BoxFuture;
 use metadata::{MetadataDelta, MetadataImage};
@@ -34,7 +33,9 @@ use collector::GroupCollector;
 use group_coordinator::GroupCoordinator;
 pub use handover::{Handover, Subscription};
 pub use lag::{SharePosition, SharePositions};
-use lag_sampler::LagSampler;
+use lag_charts::LagCharts;
+pub use progress::{INSPECTION_SECTION, PageRequest, inspect};
+use progress::{Part, Progress};
 use streams_topics::StreamsTopics;
 pub use timestamps::first_timestamps;
 
@@ -44,7 +45,10 @@ type Context = ServiceContext<Groups>;
 pub struct Groups {
     node: Arc<Node>,
     pub coordinator: Arc<GroupCoordinator>,
-    pub lag_history: Arc<LagSampler>,
+    pub lag_history: LagCharts,
+    progress: Progress,
+    /// For the rounds that a tick starts on another thread.
+    this: Weak<Self>,
     share_positions: OnceLock<Arc<dyn SharePositions>>,
     streams_topics: StreamsTopics,
 }
@@ -53,20 +57,16 @@ impl Groups {
     #[must_use]
     pub fn new(node: &Arc<Node>) -> Arc<Self> {
         let coordinator = Arc::new(GroupCoordinator::new(node));
-        Arc::new(Self {
+        let progress = Progress::new(node);
+        Arc::new_cyclic(|this| Self {
             node: Arc::clone(node),
             coordinator,
-            lag_history: LagSampler::new(),
+            lag_history: LagCharts::new(progress.memory.bytes_max(Part::ChartTimestamps)),
+            progress,
+            this: this.clone(),
             share_positions: OnceLock::new(),
             streams_topics: StreamsTopics::default(),
         })
-    }
-
-    /// Returns the current states of the partitions of this broker's groups. May block.
-    #[must_use]
-    pub fn progress(&self) -> Arc<[diagnosis::progress::Group]> {
-        self.lag_history.refresh(&self.node, &self.coordinator, self.share_positions.get());
-        self.lag_history.latest()
     }
 
     /// Includes share groups in the lag metrics and the lag history.
@@ -97,9 +97,8 @@ impl Service for Groups {
             if tick.every(shards::RETRY_TICKS) {
                 self.coordinator.retry_loads(&self.node.image());
             }
-            if self.node.is_broker() {
-                departures::record(self);
-                self.lag_history.tick(&self.node, &self.coordinator, self.share_positions.get().cloned());
+            if let Some(groups) = self.this.upgrade().filter(|_| self.node.is_broker()) {
+                self.progress.tick(&groups);
             }
         })
     }

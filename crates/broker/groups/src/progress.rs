@@ -1,181 +1,177 @@
-//! Samples the partitions of this broker's groups, and keeps the history from which `diagnosis` decides their states.
+//! Follows the progress of this broker's groups, so that `diagnosis` can judge them.
+//!
+//! A *round* samples every group, once a minute and when a tool asks. Only the histories and the order of the groups are kept; a report
+//! is built when it is requested. All that is kept fits the budget's share for diagnosis (`memory.rs`).
 
-use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
+mod events;
+mod histories;
+mod inspection;
+mod memory;
+mod pages;
+mod samples;
+mod unread;
+
 use std::sync::Arc;
 
-use coordinator::group::GroupSnapshot;
-use diagnosis::clients::truncate;
-use diagnosis::progress::{Group, History, Member, Partition, Sample, State};
-use metadata::MetadataImage;
-use model::{Offset, TopicPartition, Uuid};
-use node::Node;
-use node::end_offsets::Ends;
-use node::topics::TRANSACTION_STATE;
-use timebase::{Monotonic, Now};
+use chart_history::{FINE_STEP_MS, LAG_STEP_MS};
+use diagnosis::progress::{Group, GroupSample, Question, Rank};
+use diagnosis::timeline::{Event, Kind, Timelines};
+use network::file_work;
+use node::slot_timer::SlotTimer;
+use node::{Node, clock};
+use parking_lot::Mutex;
+use supervisor::Task;
+use timebase::Monotonic;
 
-use crate::lag::{Lookups, wait_for};
+use crate::Groups;
+use crate::lag::{Survey, Turns};
+use histories::Histories;
+use inspection::Inspector;
+pub use inspection::{INSPECTION_SECTION, inspect};
+pub(crate) use memory::{Memory, Part};
+pub use pages::PageRequest;
+pub(crate) use samples::Sampler;
 
-/// By group, topic id and partition, so that a recreated topic starts anew.
+/// A request reuses the last round for this many times its duration, which bounds the share of a core that requests can use.
+const REUSE_FACTOR: i64 = 20;
+/// The timeline of a group that does not exist is kept this long after its last event, because the group may be newer than the round.
+const TIMELINE_GRACE_MS: i64 = 60_000;
+
+#[derive(Debug)]
+pub(crate) struct Progress {
+    timer: SlotTimer,
+    /// Paces the rounds while the charts are empty, so that a broker that has just started has a first point soon.
+    first_timer: SlotTimer,
+    /// Held during a round, which may wait for a disk or another broker. The other locks are held briefly, and one at a time.
+    rounds: Mutex<Rounds>,
+    histories: Mutex<Histories>,
+    timelines: Mutex<Timelines>,
+    latest: Mutex<Arc<Round>>,
+    inspector: Inspector,
+    pub(crate) memory: Memory,
+}
+
 #[derive(Debug, Default)]
-pub(crate) struct Histories(HashMap<Arc<str>, HashMap<(Uuid, i32), History>>);
-
-/// The sources of one round of samples.
-pub(crate) struct Round<'a, 'b> {
-    pub(crate) node: &'a Node,
-    pub(crate) image: &'a MetadataImage,
-    pub(crate) lookups: &'a mut Lookups<'b>,
-    /// The groups whose last member was evicted.
-    pub(crate) crashed: &'a HashSet<Arc<str>>,
-    pub(crate) now: Now,
+struct Rounds {
+    turns: Turns,
+    reused_until: Monotonic,
 }
 
-/// The committed offset and the owner's index of each partition that has either.
-type Positions<'a> = BTreeMap<(&'a Arc<str>, i32), (Option<Offset>, Option<usize>)>;
+/// What a round leaves for the reports.
+#[derive(Debug, Default)]
+struct Round {
+    survey: Survey,
+    /// The groups that are worth listing, the worst first.
+    ranking: Vec<(Rank, Arc<str>)>,
+    /// The number of groups with members that have no full history.
+    unfollowed: usize,
+    /// The topics in which a group has an offset or an assignment.
+    read_topics: Vec<Arc<str>>,
+}
 
-impl Histories {
-    /// Adds a sample of each partition, forgets all other partitions, and returns the states. Blocks while it asks other brokers.
-    pub(crate) fn observe(&mut self, round: &mut Round<'_, '_>, groups: &[GroupSnapshot]) -> Vec<Group> {
-        let (node, stable_ends) = (round.node, self.stable_ends(round));
-        let mut previous = std::mem::take(&mut self.0);
-        // A lookup may open a log, which must not happen while the logs are being closed.
-        let reports = groups.iter().take_while(|_| !node.shutdown.is_cancelled()).map(|group| {
-            let mut previous = previous.remove(&group.group_id).unwrap_or_default();
-            let positions = positions(group);
-            let (mut histories, mut partitions) =
-                (HashMap::with_capacity(positions.len()), Vec::with_capacity(positions.len()));
-            for ((name, index), (committed, owner)) in positions {
-                let Some(topic) = round.image.topic(name).filter(|topic| topic.partition(index).is_some())
-                else {
-                    continue;
-                };
-                let id = TopicPartition { topic: Arc::clone(name), partition: index };
-                let mut history = previous.remove(&(topic.id, index));
-                round.lookups.reads_timestamps = history.as_ref().is_some_and(History::needs_age);
-                let mut report = Partition { state: State::Unknown, ..Partition::default() };
-                if let Some(sample) = round.sample(group, &id, committed, &stable_ends) {
-                    let history = history.get_or_insert_with(|| History::new(sample));
-                    history.observe(sample);
-                    report = history.report();
+impl Progress {
+    pub(crate) fn new(node: &Node) -> Self {
+        let memory = Memory::new(node.connections.budget());
+        node.metrics.clients.limit_positions(memory.bytes_max(Part::FetchPositions));
+        Self {
+            timer: SlotTimer::new(LAG_STEP_MS, clock::now()),
+            first_timer: SlotTimer::new(FINE_STEP_MS, clock::now()),
+            rounds: Mutex::default(),
+            histories: Mutex::new(Histories::new(memory.bytes_max(Part::Histories))),
+            timelines: Mutex::new(Timelines::new(memory.bytes_max(Part::Timelines))),
+            latest: Mutex::default(),
+            inspector: Inspector::new(node),
+            memory,
+        }
+    }
+
+    /// Takes in the latest events, and starts a round on a blocking thread if one is due and the last one has finished.
+    pub(crate) fn tick(&self, groups: &Arc<Groups>) {
+        events::record(groups, &self.timelines);
+        let now = clock::now();
+        let is_first_due = self.first_timer.is_due(now) && groups.lag_history.is_empty();
+        if self.timer.is_due(now) || is_first_due {
+            let groups = Arc::clone(groups);
+            drop(file_work::begin(Task::restarted("lag-sampler"), move || {
+                let progress = &groups.progress;
+                if let Some(mut rounds) = progress.rounds.try_lock() {
+                    let round = progress.run_round(&groups, &mut rounds);
+                    progress
+                        .memory
+                        .set(Part::ChartTimestamps, groups.lag_history.record(&groups, &round.survey));
                 }
-                histories.extend(history.map(|history| ((topic.id, index), history)));
-                let next =
-                    round.lookups.share_start(&group.group_id, &id).map_or(report.next, |start| start.0);
-                partitions.push(Partition {
-                    topic: name.to_string(),
-                    partition: index,
-                    owner,
-                    next,
-                    ..report
-                });
-            }
-            if round.lookups.shares.is_partial(group) {
-                histories.extend(previous);
-            }
-            self.0.insert(Arc::clone(&group.group_id), histories);
-            round.report(group, partitions)
-        });
-        reports.collect()
-    }
-
-    /// Looks up the last stable offsets of the partitions in which a running group waits.
-    fn stable_ends(&self, round: &Round<'_, '_>) -> Ends {
-        let waiting = self.0.values().flatten().filter(|(_, history)| history.is_waiting());
-        let named = waiting.filter_map(|((id, partition), _)| {
-            Some(TopicPartition {
-                topic: Arc::clone(&round.image.topic_by_id(*id)?.name),
-                partition: *partition,
-            })
-        });
-        let wanted: BTreeSet<TopicPartition> = named.collect();
-        if wanted.is_empty() || !round.has_transactions() {
-            return Ends::new();
-        }
-        wait_for(round.node, round.node.end_offsets.stable(wanted.into_iter().collect())).unwrap_or_default()
-    }
-}
-
-fn positions(group: &GroupSnapshot) -> Positions<'_> {
-    let committed = group.offsets.iter().filter(|(.., offset)| offset.0 >= 0);
-    let mut positions: Positions<'_> =
-        committed.map(|(topic, index, offset)| ((topic, *index), (Some(*offset), None))).collect();
-    for (number, owner) in group.owners.iter().enumerate() {
-        for (topic, index) in &owner.partitions {
-            positions.entry((topic, *index)).or_default().1 = Some(number);
+            }));
         }
     }
-    positions
-}
 
-impl Round<'_, '_> {
-    /// Returns `None` if the partition's end is unknown.
-    fn sample(
-        &mut self,
-        group: &GroupSnapshot,
-        id: &TopicPartition,
-        committed: Option<Offset>,
-        stable_ends: &Ends,
-    ) -> Option<Sample> {
-        let (log, is_local) = self.lookups.log(self.node, self.image, id)?;
-        let position = committed.unwrap_or(log.start);
-        let (lag, seconds) =
-            self.lookups.lag(self.node, self.image, &group.group_id, (&id.topic, id.partition), position)?;
-        // Without reading it, a single remaining offset is taken for a transaction marker.
-        let is_read = is_local && self.lookups.reads_timestamps;
-        let has_only_markers = if is_read {
-            self.lookups.has_only_markers(&group.group_id, id)
-        } else {
-            lag == 1 && self.has_transactions()
+    /// Runs a round, unless the last one is recent or another is running. May block.
+    fn refresh(&self, groups: &Groups) {
+        events::record(groups, &self.timelines);
+        if let Some(mut rounds) = self.rounds.try_lock().filter(|it| clock::monotonic() >= it.reused_until) {
+            self.run_round(groups, &mut rounds);
+        }
+    }
+
+    /// Returns the states of a group's partitions as of the last round, without its timeline.
+    pub(crate) fn report(&self, sample: &GroupSample) -> Group {
+        self.histories.lock().report(sample)
+    }
+
+    fn run_round(&self, groups: &Groups, rounds: &mut Rounds) -> Arc<Round> {
+        let started = clock::monotonic();
+        let survey = Survey::take(groups);
+        let mut sampler = Sampler::new(groups, &survey);
+        let mut ranking = Vec::new();
+        let mut observe = |id: Arc<str>, sample: &GroupSample| {
+            ranking.extend(self.observe(&id, sample).map(|rank| (rank, id)));
         };
-        let config = self.node.replicas.topic(&id.topic)?.config();
-        let deletes = config.cleanup_policy.delete;
-        Some(Sample {
-            time_ms: self.now.monotonic.ms_since(Monotonic::default()),
-            start: log.start.0,
-            end: log.end.0,
-            stable_end: stable_ends.get(id).and_then(|end| Some(end.ok()?.0)),
-            committed: committed.map(|offset| offset.0),
-            records: if has_only_markers { 0 } else { lag },
-            age_ms: seconds.map_or(0, |seconds| (seconds * 1e3) as i64),
-            retention_ms: Some(config.retention_ms).filter(|ms| deletes && *ms >= 0),
-            has_size_limit: deletes && config.retention_bytes >= 0,
-            has_members: group.members > 0,
-            is_subscribed: group.subscribed.as_ref().is_none_or(|topics| topics.contains(&id.topic)),
-            has_crashed: self.crashed.contains(&group.group_id),
-            committed_ms_ago: self.committed_ms_ago(group),
-        })
-    }
-
-    fn has_transactions(&self) -> bool {
-        self.image.topic(TRANSACTION_STATE).is_some()
-    }
-
-    fn committed_ms_ago(&self, group: &GroupSnapshot) -> Option<i64> {
-        group.committed_at.map(|time| self.now.wall.0.saturating_sub(time.0).max(0))
-    }
-
-    fn report(&self, group: &GroupSnapshot, mut partitions: Vec<Partition>) -> Group {
-        let read = partitions.iter().filter(|partition| partition.state != State::Unsubscribed);
-        let topics =
-            read.map(|partition| &partition.topic).collect::<BTreeSet<_>>().into_iter().cloned().collect();
-        partitions.sort_by_key(|partition| (partition.state, Reverse((partition.lost, partition.records))));
-        let members = group.owners.iter().map(|owner| Member {
-            client_id: truncate(&owner.client_id).to_owned(),
-            address: address(&owner.client_host).map(|address| address.to_string()).unwrap_or_default(),
-            partitions: owner.partitions.len(),
+        let mut waiting: Vec<(Arc<str>, GroupSample, Vec<Question>)> = Vec::new();
+        rounds.turns.advance();
+        self.histories.lock().begin_round();
+        groups.coordinator.visit_groups(|group| {
+            let id = Arc::clone(&group.group_id);
+            let sample = sampler.sample(&survey.complete(group));
+            let mut questions = self.histories.lock().questions(&sample);
+            questions.retain(|_| rounds.turns.take());
+            if questions.is_empty() { observe(id, &sample) } else { waiting.push((id, sample, questions)) }
         });
-        Group {
-            id: group.group_id.to_string(),
-            is_share: group.group_type == "share",
-            members: members.collect(),
-            committed_ms_ago: self.committed_ms_ago(group),
-            topics,
-            partitions,
-        }
+        self.inspector.answer(
+            &groups.node,
+            waiting.iter_mut().map(|(_, sample, questions)| (sample, &**questions)).collect(),
+        );
+        waiting.into_iter().for_each(|(id, sample, _)| observe(id, &sample));
+        ranking.sort_unstable();
+        ranking.truncate(self.memory.bytes_max(Part::Ranking) / size_of::<(Rank, Arc<str>)>());
+        ranking.shrink_to_fit();
+        self.memory.set(Part::Ranking, size_of_val(&*ranking));
+        let read_topics = sampler.into_topics();
+        let round = Arc::new(Round { survey, ranking, unfollowed: self.end_round(groups), read_topics });
+        *self.latest.lock() = Arc::clone(&round);
+        rounds.reused_until = started.plus_ms(REUSE_FACTOR * clock::monotonic().ms_since(started));
+        round
     }
-}
 
-/// Parses a host in Kafka's format: `/127.0.0.1`.
-pub(crate) fn address(client_host: &str) -> Option<std::net::IpAddr> {
-    client_host.rsplit('/').next()?.parse().ok()
+    /// Adds a sample to its group's history, and returns the group's rank.
+    fn observe(&self, id: &Arc<str>, sample: &GroupSample) -> Option<Rank> {
+        // Tests replay these lines through the rules.
+        tracing::trace!(sample = serde_json::to_string(sample).ok(), "sampled a group");
+        let jumps = self.histories.lock().observe(id, sample);
+        let mut timelines = self.timelines.lock();
+        for jump in jumps {
+            timelines.add(id, Event { time_ms: clock::now().0, kind: Kind::Jumped(jump) });
+        }
+        timelines.confirm(id);
+        drop(timelines);
+        self.report(sample).rank()
+    }
+
+    /// Forgets the groups that are gone, and accounts for the memory. Returns the number of groups that are not followed.
+    fn end_round(&self, groups: &Groups) -> usize {
+        let (bytes, unfollowed) = self.histories.lock().end_round();
+        self.memory.set(Part::Histories, bytes);
+        self.timelines.lock().end_round(clock::now().0 - TIMELINE_GRACE_MS);
+        self.memory.set(Part::Timelines, self.timelines.lock().bytes());
+        self.memory.set(Part::FetchPositions, groups.node.metrics.clients.position_bytes());
+        unfollowed
+    }
 }

@@ -29,11 +29,15 @@ use crate::services::Services;
 /// The name of the API in the audit log and in logged denials.
 const API: &str = "Diagnostics";
 const BODY_BYTES_MAX: usize = 64 << 20;
+/// The partitions, members and events in a page of groups, which makes about a megabyte.
+const PAGE_ENTRIES_MAX: usize = 2_000;
 /// An error message repeats this many characters of an unknown section's name.
 const SECTION_CHARS_MAX: usize = 64;
 
 /// Limits the sections that are being built, and so their threads and memory.
 static BUILDERS: Semaphore = Semaphore::const_new(2);
+/// The same for the sections that read logs. A builder of another broker waits for an inspection, so these must not wait for builders.
+static READERS: Semaphore = Semaphore::const_new(2);
 
 /// The section in which brokers ask about each other's console sessions. Its names are an action and a session id.
 pub(crate) const SESSION_SECTION: &str = "console-session";
@@ -91,7 +95,15 @@ fn read_section(
         chart_history::LAG_SECTION => charts::lag(&sources.groups, request, access),
         diagnosis::clients::SECTION => charts::json(&applications::clients(&sources.node, request, access)),
         diagnosis::progress::SECTION => {
-            charts::json(&applications::progress(&sources.groups, request, access))
+            charts::json(&applications::progress(&sources.groups, request, access, PAGE_ENTRIES_MAX))
+        }
+        diagnosis::progress::LEGACY_SECTION => charts::json(
+            &applications::progress(&sources.groups, request, access, 10 * PAGE_ENTRIES_MAX).groups,
+        ),
+        groups::INSPECTION_SECTION => {
+            require(access, Operation::ClusterAction, (ResourceType::Cluster, CLUSTER_NAME))?;
+            groups::inspect(&sources.node, &request.names)
+                .map_err(|error| ApiError::new(ErrorCode::InvalidRequest, format!("names: {error}")))
         }
         diagnosis::resources::SECTION => charts::json(&applications::resources(&sources.monitoring, access)),
         TIMESTAMPS_SECTION => applications::timestamps(&sources.node, request, access),
@@ -134,7 +146,8 @@ async fn serve(
         sources.console_session(&request, &caller)
     } else {
         let runtime = Handle::current();
-        let permit = BUILDERS.acquire().await;
+        let reads_logs = matches!(request.section.as_str(), groups::INSPECTION_SECTION | TIMESTAMPS_SECTION);
+        let permit = if reads_logs { &READERS } else { &BUILDERS }.acquire().await;
         let read = file_work::run(move || {
             // The thread owns the permit, because it continues if the client disconnects.
             let _permit = permit;

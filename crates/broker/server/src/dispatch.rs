@@ -367,6 +367,10 @@ impl Service for ClientService {
     }
 
     fn closed(&mut self, cause: &str) {
+        // A connection that fails at its first request is known only by its address.
+        if self.is_identified {
+            self.register("");
+        }
         let reason = *self.origin.closes_as.get_or_init(|| Some(Reason::Disconnected));
         if let Some((client, reason)) = self.origin.client().zip(reason) {
             client.note(Occurrence::new(reason, Resource::Cluster, &cause));

@@ -115,6 +115,14 @@ mod tests {
     use super::*;
     use crate::start::test_node::APIS;
 
+    #[test]
+    fn the_errors_of_every_forwarded_api_are_recorded() {
+        let forwarded = APIS.iter().filter(|api| api.forwarding.is_some());
+        for api in forwarded.filter_map(|api| api.key.kafka()) {
+            assert!(errors::recorder(api).is_some(), "{api:?}");
+        }
+    }
+
     struct Responses(usize);
 
     impl Visitor for Responses {

@@ -6,7 +6,7 @@ use std::hint::black_box;
 use std::sync::Arc;
 use std::time::Instant;
 
-use diagnosis::clients::{ClientTable, Identity, Occurrence, Read, Reason, Resource};
+use diagnosis::clients::{ClientTable, Fetched, Identity, Occurrence, Reason, Resource};
 
 const ROUNDS: u32 = 1_000_000;
 
@@ -16,11 +16,15 @@ fn main() {
     let topics: Vec<Arc<str>> = (0..20).map(|number| format!("{number:0<249}").into()).collect();
     let (connection, topic) = (connect("culprit"), Arc::from("orders"));
     time("produced batch", |_| connection.wrote(black_box(&topic), 100));
-    time("fetched partition", |offset| {
-        connection.read(
-            black_box(&topic),
-            Read { partition: 0, offset: offset.into(), bytes: 100, has_more: false },
-        );
+    table.limit_positions(1 << 20);
+    time("fetched partition", |round| {
+        let offset = i64::from(round / 50);
+        let fetched = Fetched {
+            partition: (round % 50).cast_signed(),
+            offsets: offset..offset + 1,
+            is_read_committed: false,
+        };
+        connection.read(black_box(&topic), 100, Some(&fetched));
     });
 
     let before = peak_kib();

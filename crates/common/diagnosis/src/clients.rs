@@ -1,6 +1,7 @@
 //! A broker's recent clients, and its report about them.
 
 mod entry;
+mod fetches;
 mod table;
 
 use std::net::IpAddr;
@@ -8,7 +9,8 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-pub use entry::{Occurrence, Read};
+pub use entry::Occurrence;
+pub use fetches::{Fetched, Fetches, Repeats, Skip};
 pub use table::{ClientTable, Connection};
 
 /// The Diagnostics section, whose body is a list of [`Client`]. With a topic's name, it has only the clients of that topic.
@@ -64,6 +66,9 @@ pub struct Client {
     /// The idempotent producers that it created in each of the last three complete intervals.
     pub new_producers: [u64; 3],
     pub throttled_ms_per_minute: u64,
+    /// The latest transactional id that it has initialized. Empty if there is none.
+    #[serde(default)]
+    pub transactional_id: String,
     pub topics: Vec<TopicUse>,
     pub troubles: Vec<Trouble>,
 }
@@ -81,9 +86,10 @@ pub struct TopicUse {
     pub topic: String,
     pub traffic: Traffic,
     pub has_written: bool,
-    /// Seconds since it last fetched records that it had not fetched before. `None` if it has fetched none.
-    pub advanced_s_ago: Option<u32>,
-    /// Whether records followed those that it last fetched.
+    /// Seconds since it last fetched records. `None` if it has fetched none.
+    #[serde(rename = "advanced_s_ago")]
+    pub read_s_ago: Option<u32>,
+    /// Always false. The tools of release 0.4 need the field.
     pub has_unfetched: bool,
 }
 

@@ -112,7 +112,7 @@ checks! {
         );
 
     PARTITIONS_OFFLINE = "KafkaPartitionsOffline", Critical, Partitions,
-        "Start the brokers that `ottla partition list --unhealthy` names. If their data is lost, `ottla partition elect TOPIC --unclean` elects a replica that may lack records.",
+        "Start the brokers that `ottla partition list --unhealthy` names. If their data is lost, `ottla partition elect TOPIC --unclean` elects a replica that may lack records, which are then lost.",
         alert(
             "max by (kafka_cluster) (kafka_controller_kafkacontroller_offlinepartitionscount) > 0",
             "1m",
@@ -238,7 +238,7 @@ checks! {
     DISK_SLOW = "KafkaDiskSlow", Warning, Disks,
         "Check the device, its I/O limits, and other programs that use it. Writes with acks=all wait for the slowest in-sync replica.";
     DISK_SPACE_LOW = "KafkaDiskFillsUp", Warning, Disks,
-        "Enlarge the volume, or limit large topics with `ottla config set topic:TOPIC retention.bytes=BYTES`.",
+        "Enlarge the volume, or limit large topics with `ottla config set topic:TOPIC retention.bytes=BYTES`, which deletes the oldest records of each larger partition.",
         alert(
             "ottla_log_dir_free_bytes / ottla_log_dir_size_bytes < 0.1 or (ottla_log_dir_free_bytes / ottla_log_dir_size_bytes < 0.4 and predict_linear(ottla_log_dir_free_bytes[6h], 24 * 3600) < 0)",
             "30m",
@@ -271,35 +271,37 @@ checks! {
     GROUP_LOST_RECORDS = "KafkaGroupLostRecords", Warning, Clients,
         "Have the records sent again if they matter. To lose no more, speed up the consumers, or raise the topic's retention.ms and retention.bytes.",
         alert(
-            "max by (kafka_cluster, consumergroup, topic) (ottla_group_lost_records) > 0",
+            "max by (kafka_cluster, consumergroup, topic) (ottla_group_lost_records) > 0 unless on (kafka_cluster, consumergroup, topic) ottla_group_needs_attention == 0",
             "0m",
             "Group {{ $labels.consumergroup }} lost {{ $value }} records of {{ $labels.topic }} to retention"
         );
     GROUP_RECORDS_EXPIRING = "KafkaUnreadRecordsExpire", Degraded, Clients,
-        "Keep the records with `ottla config set topic:TOPIC retention.ms=-1 retention.bytes=-1` until the group has caught up, if the disks have room.",
+        "Speed up the consumers, or raise the topic's retention until the group has caught up, if the disks have room.",
         alert(
-            "max by (kafka_cluster, consumergroup, topic) (ottla_group_partitions{state=\"expiring\"}) > 0",
+            "max by (kafka_cluster, consumergroup, topic) (ottla_group_partitions{state=\"expiring\"}) > 0 unless on (kafka_cluster, consumergroup, topic) ottla_group_needs_attention == 0",
             "2m",
             "Retention will soon delete records of {{ $labels.topic }} that group {{ $labels.consumergroup }} has not read"
         );
     GROUP_BEHIND = "KafkaGroupFarBehind", Warning, Clients,
         "Find what slows its consumers down; `ottla group lag GROUP --partitions --sample 10s` shows their rates.",
         alert(
-            "max by (kafka_cluster, consumergroup, topic) (ottla_group_lag_seconds) > 600 unless on (kafka_cluster, consumergroup, topic) (ottla_group_partitions unless on (kafka_cluster, consumergroup, topic) ottla_group_partitions{state=\"behind\"})",
+            "max by (kafka_cluster, consumergroup, topic) (ottla_group_lag_seconds or ottla_group_lag_seconds_max) > 600 unless on (kafka_cluster, consumergroup, topic) ottla_group_needs_attention == 0 unless on (kafka_cluster, consumergroup, topic) (ottla_group_partitions unless on (kafka_cluster, consumergroup, topic) ottla_group_partitions{state=\"behind\"})",
             "10m",
             "Group {{ $labels.consumergroup }} is {{ $value | humanizeDuration }} behind on {{ $labels.topic }}"
         );
     GROUP_STALLED = "KafkaGroupStandsStill", Degraded, Clients,
         "`ottla doctor` names the partition, its consumer, and the record or transaction that it waits at.",
         alert(
-            "sum by (kafka_cluster, consumergroup, topic) (kafka_consumergroup_lag unless ottla_group_lag_seconds == 0) > 0 and on (kafka_cluster, consumergroup, topic) (ottla_group_partitions{state=~\"stuck|blocked|stopped\"} or (sum by (kafka_cluster, consumergroup, topic) (changes(kafka_consumergroup_current_offset[15m])) == 0 unless on (kafka_cluster, consumergroup, topic) ottla_group_partitions))",
+            "(sum by (kafka_cluster, consumergroup, topic) (kafka_consumergroup_lag unless ottla_group_lag_seconds == 0) or sum by (kafka_cluster, consumergroup, topic) (kafka_consumergroup_lag_sum unless ottla_group_lag_seconds_max == 0 unless on (kafka_cluster, consumergroup, topic) kafka_consumergroup_lag)) > 0 and on (kafka_cluster, consumergroup, topic) (ottla_group_partitions{state=~\"stuck|blocked|rebalancing|stopped\"} or (sum by (kafka_cluster, consumergroup, topic) (changes(kafka_consumergroup_current_offset[15m])) == 0 unless on (kafka_cluster, consumergroup, topic) ottla_group_partitions)) unless on (kafka_cluster, consumergroup, topic) ottla_group_needs_attention == 0",
             "15m",
             "Group {{ $labels.consumergroup }} has {{ $value }} unread records in {{ $labels.topic }}, and an offset that does not move"
         );
     GROUP_ABANDONED = "KafkaGroupAbandoned", Warning, Clients,
-        "Start its consumers. If the group is no longer needed, run `ottla group delete GROUP`.";
+        "Start its consumers. The offsets of an unused group expire by themselves.";
     GROUP_REBALANCING = "KafkaGroupKeepsRebalancing", Warning, Clients,
-        "Check whether the client crashes, or takes longer than its max.poll.interval.ms between polls. Raise that, or lower max.poll.records.";
+        "Check whether the client crashes, or takes longer than its max.poll.interval.ms between polls. Raise that, or lower max.poll.records. `ottla group describe GROUP` shows the timeline.";
+    GROUP_OFFSETS_JUMP = "KafkaGroupOffsetsJump", Warning, Clients,
+        "A consumer that starts there gets OFFSET_OUT_OF_RANGE, or skips records once the log has grown. Either the client commits wrong offsets, or the log has lost records. `ottla group describe GROUP` shows the timeline.";
     CLIENT_REFUSED = "KafkaClientsRefused", Warning, Clients,
         "`ottla doctor` names the clients and the fix.",
         alert(
@@ -312,7 +314,7 @@ checks! {
     TIMESTAMPS_EXPIRED = "KafkaTimestampsExpired", Warning, Clients,
         "Make the producer send current timestamps, in milliseconds, or run `ottla config set topic:TOPIC message.timestamp.type=LogAppendTime`.";
     TOPIC_MISSPELLED = "KafkaTopicMisspelled", Warning, Clients,
-        "If it is a typo, correct the client, and move the records with `ottla topic copy`. Then run `ottla topic delete TOPIC`.";
+        "If it is a typo, correct the client, and move the records with `ottla topic copy`.";
     CLIENT_THROTTLED = "KafkaClientThrottled", Warning, Clients,
         "Unless that is intended, raise or delete the quota that `ottla quota list` shows.";
     CONNECTIONS_LEAK = "KafkaConnectionsRunOut", Warning, Clients,
@@ -320,7 +322,7 @@ checks! {
     PRODUCERS_LEAK = "KafkaProducersLeak", Warning, Clients,
         "Make the application reuse one producer. Brokers remember each one for producer.id.expiration.ms.";
     TRANSACTION_HANGING = "KafkaTransactionOpen", Degraded, Clients,
-        "If its producer is gone, run `ottla txn abort TOPIC --producer ID`; `ottla txn list` shows open transactions.",
+        "`ottla txn list` shows the open transactions, and `ottla doctor` whether one must be aborted.",
         alert(
             "kafka_server_transaction_coordinator_metrics_active_transaction_total_time_max > 900000",
             "5m",

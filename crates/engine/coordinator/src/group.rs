@@ -37,7 +37,7 @@ use classic::{step, tag};
 pub use cluster::{Cluster, ConsumerGroupConfig, GroupConfigs, ShareGroupConfig, StreamsGroupConfig};
 pub use config::{GroupConfig, MigrationPolicy};
 pub use group_shard::GroupShard;
-pub use rebalances::{Departure, Rebalances};
+pub use rebalances::{Departure, GroupEvent, GroupEventKind, GroupEvents, OffsetJump, Rebalances};
 pub use request::{
     ClientContext, CommitOffsets, DeleteStates, FetchOffsets, FetchedOffset, GroupRequest, GroupResponse,
     GroupSnapshot, InitializeStates, InternalTopic, Membership, OffsetToCommit, Owner, Reclaim,

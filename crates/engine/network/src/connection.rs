@@ -166,14 +166,6 @@ pub async fn serve(
             () = entry.closed(|| platform::socket::unsent_bytes(stream.socket())) => Err(End::Closed),
         }
     };
-    match &end {
-        Err(End::Refused(cause)) => service.closed(cause),
-        Err(End::Frame(error @ FrameError::Size { .. })) => {
-            service.closed(&format!("{error} (socket.request.max.bytes)"));
-        }
-        Err(End::Closed) => entry.close_cause().into_iter().for_each(|cause| service.closed(cause)),
-        _ => {}
-    }
     let is_tls = match (&end, &stream) {
         (Err(End::Frame(FrameError::Size { size, .. })), Stream::Plain(socket))
             if size >> 16 == TLS_HANDSHAKE =>
@@ -184,6 +176,14 @@ pub async fn serve(
         }
         _ => false,
     };
+    match &end {
+        Err(End::Refused(cause)) => service.closed(cause),
+        Err(End::Frame(error @ FrameError::Size { .. })) if !is_tls => {
+            service.closed(&format!("{error} (socket.request.max.bytes)"));
+        }
+        Err(End::Closed) => entry.close_cause().into_iter().for_each(|cause| service.closed(cause)),
+        _ => {}
+    }
     stream.end();
     match end {
         Ok(()) => {}

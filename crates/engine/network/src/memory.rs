@@ -4,7 +4,7 @@
 //! has passed, so waiting cannot deadlock:
 //!
 //! ```text
-//! Requests ──▶ Handlers ──▶ Decompression ──▶ Responses      FetchSessions and RemoteReads never make a request wait here
+//! Requests ──▶ Handlers ──▶ Decompression ──▶ Responses      The other kinds never make a request wait here
 //! (frame)      (decoded)    (one batch)       (until sent)
 //! ```
 //!
@@ -44,16 +44,19 @@ pub enum Kind {
     FetchSessions,
     /// Records from remote storage that the client has not read yet.
     RemoteReads,
+    /// The histories and timelines of groups, and the fetch positions of clients.
+    Diagnosis,
 }
 
 impl Kind {
-    pub const ALL: [Self; 6] = [
+    pub const ALL: [Self; 7] = [
         Self::Requests,
         Self::Handlers,
         Self::Decompression,
         Self::Responses,
         Self::FetchSessions,
         Self::RemoteReads,
+        Self::Diagnosis,
     ];
 
     /// Returns the value of the `kind` label in metrics and logs.
@@ -66,15 +69,15 @@ impl Kind {
             Self::Responses => "responses",
             Self::FetchSessions => "fetch_sessions",
             Self::RemoteReads => "remote_reads",
+            Self::Diagnosis => "diagnosis",
         }
     }
 
     fn sixteenths(self) -> usize {
         match self {
-            Self::Requests => 5,
-            Self::Handlers => 4,
+            Self::Requests | Self::Handlers => 4,
             Self::Decompression | Self::Responses | Self::RemoteReads => 2,
-            Self::FetchSessions => 1,
+            Self::FetchSessions | Self::Diagnosis => 1,
         }
     }
 }

@@ -163,7 +163,9 @@ pub(crate) async fn resources(world: &World) {
             let used: Vec<_> = lines.filter(|line| line.starts_with("ottla_memory_used_bytes{")).collect();
             assert!(!used.is_empty(), "the metrics lack the memory budget");
             // The followers keep their fetch sessions.
-            let is_idle = used.iter().all(|line| line.ends_with(" 0") || line.contains("fetch_sessions"));
+            let is_idle = used.iter().all(|line| {
+                line.ends_with(" 0") || ["fetch_sessions", "diagnosis"].iter().any(|kind| line.contains(kind))
+            });
             if is_idle { Ok(()) } else { Err(format!("{used:?}")) }
         };
         eventually(&format!("the memory of broker {broker}"), is_released).await;

@@ -1,11 +1,13 @@
 //! The positions and lag of groups of every kind.
 
+mod batches;
 pub(crate) mod unread;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use diagnosis::progress::Partition;
-use health::evidence::Brokers;
+use diagnosis::timeline::Timeline;
+use health::Finding;
 use model::{BrokerId, ErrorCode, Uuid};
 use protocol::messages::describe_share_group_offsets::{
     DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsRequestGroup,
@@ -17,12 +19,12 @@ use protocol::messages::offset_fetch::{
 };
 
 use crate::answer::describe_error;
-use crate::ask::BROKER_TIMEOUT;
 use crate::ask::{all, each, each_on};
 use crate::missing::Missing;
 use crate::offsets::{EARLIEST, LATEST, PartitionKey, find};
 use crate::topology::Topology;
 use crate::user::User;
+pub(crate) use batches::{Batches, GROUPS_AT_ONCE};
 
 /// The type of share groups, whose members do not commit offsets.
 pub(crate) const SHARE: &str = "share";
@@ -39,6 +41,10 @@ pub(crate) struct Group {
     pub(crate) positions: Vec<Position>,
     /// The states that its coordinator reports, by topic and partition. They include assigned partitions without a commit.
     pub(crate) states: BTreeMap<PartitionKey, Partition>,
+    /// The doctor's findings about it, the most urgent first.
+    pub(crate) findings: Vec<Finding>,
+    /// It has every event only if the group is measured alone.
+    pub(crate) timeline: Option<Timeline>,
 }
 
 /// A group's position in one partition.
@@ -133,40 +139,6 @@ pub(crate) async fn groups(user: &User, brokers: &[BrokerId], missing: &mut Miss
     listed.into_values().collect()
 }
 
-/// Like [`measured`], with the timestamps of the groups' first unread records.
-pub(crate) async fn positions(
-    user: &User,
-    topology: &Topology,
-    listed: Vec<Listed>,
-    missing: &mut Missing,
-) -> Vec<Group> {
-    user.clear_stale_timestamps();
-    let mut groups = measured(user, topology, listed, missing).await;
-    unread::date(user, &mut groups, missing).await;
-    add_states(user, &mut groups, missing).await;
-    groups
-}
-
-/// Fetches all states of a single group, or the notable ones of several.
-async fn add_states(user: &User, groups: &mut [Group], missing: &Missing) {
-    let coordinators: BTreeSet<BrokerId> = groups.iter().map(|group| group.coordinator).collect();
-    let ids: Vec<_> = coordinators.into_iter().filter(|id| !missing.has_broker(*id)).collect();
-    let (cluster, only) = (
-        std::sync::Arc::clone(&user.cluster),
-        if let [group] = &*groups { Some(group.id.clone()) } else { None },
-    );
-    let read = async move {
-        Brokers { cluster: &cluster, ids: &ids, timeout: BROKER_TIMEOUT }
-            .states(only.as_deref().as_slice())
-            .await
-    };
-    let states = crate::compute::drive(Box::pin(read)).await.unwrap_or_default();
-    for group in groups {
-        group.states =
-            states.of_group(&group.id).map(|it| ((it.topic.clone(), it.partition), it.clone())).collect();
-    }
-}
-
 /// Fetches the groups' committed offsets, and the start and end offsets of their partitions.
 pub(crate) async fn measured(
     user: &User,
@@ -221,7 +193,7 @@ pub(crate) async fn committed(
     }
     let group = |Listed { id, kind, state, coordinator }| {
         let positions = committed.remove(&id).unwrap_or_default();
-        Group { id, kind, state, coordinator, positions, states: BTreeMap::new() }
+        Group { id, kind, state, coordinator, positions, ..Group::default() }
     };
     listed.into_iter().map(group).collect()
 }

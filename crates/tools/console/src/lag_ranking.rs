@@ -5,6 +5,7 @@ use std::cmp::Reverse;
 use std::collections::HashMap;
 
 use chart_history::LagReport;
+use model::BrokerId;
 use serde::Serialize;
 
 use crate::lag::{Group, Listed, measured, unread};
@@ -34,6 +35,8 @@ pub(crate) struct Ranking {
 pub(crate) struct LaggingGroup {
     pub(crate) id: String,
     pub(crate) state: String,
+    #[serde(skip)]
+    pub(crate) coordinator: BrokerId,
     lag: i64,
     behind_ms: Option<i64>,
     /// Whether `behind_ms` lacks a partition with lag, which makes it a lower bound.
@@ -49,6 +52,7 @@ impl LaggingGroup {
         Self {
             id: id.to_owned(),
             state: state.to_owned(),
+            coordinator: BrokerId(1),
             lag: 1,
             behind_ms: None,
             is_age_partial: false,
@@ -99,6 +103,7 @@ impl LaggingGroup {
             is_healthy: false,
             id: group.id,
             state: group.state,
+            coordinator: group.coordinator,
         }
     }
 }

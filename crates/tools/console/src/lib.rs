@@ -26,6 +26,7 @@ mod command;
 mod compute;
 mod controller;
 mod events;
+mod finding;
 mod forwarded;
 mod guard;
 mod host;

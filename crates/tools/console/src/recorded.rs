@@ -1,6 +1,6 @@
 //! Reads the history that the brokers record, with the user's permissions.
 
-use chart_history::{LagPoint, LagReport};
+use chart_history::{LagCurve, LagPoint, LagReport};
 use client::{ClientError, Target};
 use futures_util::future::join_all;
 use model::BrokerId;
@@ -68,22 +68,9 @@ pub(crate) async fn lag_history(
     merged
 }
 
-/// Like [`lag_history`], but the curve of each of `groups` ends with its current lag.
-pub(crate) async fn lag_curves(
-    user: &User,
-    brokers: &[BrokerId],
-    groups: &[Group],
-    name: Option<&str>,
-    missing: &Missing,
-) -> LagReport {
-    let mut merged = lag_history(user, brokers, name, missing).await;
-    let now = user.now();
-    for group in groups {
-        let curve = merged.curves.entry(group.id.clone()).or_default();
-        curve.add(Vec::from_iter(group.lag().map(|lag| LagPoint::new(now, lag, group.behind_ms(now)))));
-        if name.is_none() {
-            curve.downsample();
-        }
-    }
-    merged
+/// Takes a group's curve from `history`, and ends it with the group's current lag.
+pub(crate) fn lag_curve(history: &mut LagReport, group: &Group, now: i64) -> LagCurve {
+    let mut curve = history.curves.remove(&group.id).unwrap_or_default();
+    curve.add(Vec::from_iter(group.lag().map(|lag| LagPoint::new(now, lag, group.behind_ms(now)))));
+    curve
 }

@@ -5,34 +5,38 @@
 mod error_remedies;
 mod facts;
 mod groups;
+#[cfg(test)]
+mod replay;
 mod resources;
+mod standstill;
 #[cfg(test)]
 mod tests;
+mod transactions;
 mod troubles;
 
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::time::Duration;
 
-use client::admin::transactions;
-use client::{ClientError, Cluster};
-use diagnosis::progress::{self, Group, State};
+use client::Cluster;
+use client::text::plural;
+use diagnosis::clients::{Client, Reason};
+use diagnosis::progress::Group;
 use model::BrokerId;
-use protocol::messages::list_transactions::TransactionState;
 
 use crate::evidence::Brokers;
-use crate::snapshot::{Snapshot, within};
+use crate::snapshot::Snapshot;
 use crate::{Finding, checks};
 use facts::Facts;
 pub(crate) use resources::CERTIFICATE_WARNING_S;
 
-/// Findings of one check beyond this number are only counted.
-const FINDINGS_MAX: usize = 20;
+/// Findings of one check and severity beyond this number are only counted.
+const FINDINGS_MAX: usize = 30;
 
 #[derive(Debug, Default)]
 pub struct Diagnosis {
     pub findings: Vec<Finding>,
-    /// The groups whose coordinators know their history. The others can be judged only by their current lag.
-    pub groups: HashSet<String>,
+    /// The coordinators that judge their groups from a history. The groups of the others can be judged only by their current lag.
+    pub coordinators: HashSet<BrokerId>,
     /// The brokers that have reported their certificates.
     pub(crate) certified: HashSet<BrokerId>,
 }
@@ -47,39 +51,85 @@ pub async fn diagnose(cluster: &Cluster, snapshot: &Snapshot, timeout: Duration)
         .filter(|id| !snapshot.unreachable.contains_key(id))
         .collect();
     let brokers = Brokers { cluster, ids: &ids, timeout };
-    let (clients, groups, resources) = tokio::join!(
+    let (clients, mut groups, resources) = tokio::join!(
         brokers.clients(None),
-        brokers.read::<Vec<Group>>(progress::SECTION, &[]),
+        brokers.groups(&[]),
         brokers.read(diagnosis::resources::SECTION, &[])
     );
-    let skipped =
-        clients.errors.iter().chain(&groups.errors).chain(&resources.errors).next().map(|(id, error)| {
-            checks::CHECK_SKIPPED
-                .finding("clients", format!("Could not check the clients of broker {id}: {error}"))
-        });
-    let groups: Vec<Group> = groups.of_brokers.into_iter().flat_map(|(_, groups)| groups).collect();
+    let failed = clients.errors.iter().chain(&groups.errors).chain(&resources.errors).next();
+    let skipped = failed.map(|(id, error)| {
+        checks::CHECK_SKIPPED
+            .finding("clients", format!("Could not check the clients of broker {id}: {error}"))
+    });
+    let unfollowed = (groups.unfollowed > 0).then(|| {
+        let message = format!(
+            "Could not check the progress of {}: their history does not fit the memory budget",
+            plural(groups.unfollowed, "group")
+        );
+        checks::CHECK_SKIPPED.finding("groups", message).with_remedy("Raise ottla.memory.budget.bytes.")
+    });
+    let merged = clients.merged();
+    let unlisted = unlisted_unstable_groups(&merged, &groups.groups);
+    if !unlisted.is_empty() {
+        groups.groups.extend(brokers.groups(&unlisted).await.groups);
+    }
     let facts = Facts {
-        transactions: within(timeout, Box::pin(blocking_transactions(cluster, &groups)))
-            .await
-            .unwrap_or_default(),
-        clients: clients.merged(),
+        transactions: transactions::blocking(brokers, &groups.groups).await,
+        has_all_clients: clients.of_brokers.len() == snapshot.metadata.brokers.len(),
+        clients: merged,
         clients_of_brokers: clients.of_brokers,
-        groups,
+        groups: groups.groups,
+        read_topics: groups.read_topics,
         resources: resources.of_brokers,
         topics: snapshot.metadata.topics.iter().map(|topic| topic.name.to_string()).collect(),
         brokers_of_topics: brokers_of_topics(snapshot),
         time_s: snapshot.time_ms / 1_000,
     };
     Diagnosis {
-        findings: evaluate(&facts).into_iter().chain(skipped).collect(),
+        findings: limited(evaluate(&facts), groups.is_cut)
+            .into_iter()
+            .chain(skipped)
+            .chain(unfollowed)
+            .collect(),
         certified: facts
             .resources
             .iter()
             .filter(|(_, it)| !it.certificates.is_empty())
             .map(|(id, _)| *id)
             .collect(),
-        groups: facts.groups.into_iter().map(|group| group.id).collect(),
+        coordinators: groups.coordinators,
     }
+}
+
+/// Returns the doctor's findings about `groups`, by group id, the most urgent first. `brokers` must be all of the cluster's.
+pub async fn diagnose_groups(brokers: Brokers<'_>, groups: Vec<Group>) -> HashMap<String, Vec<Finding>> {
+    let (clients, transactions) =
+        tokio::join!(brokers.clients(None), transactions::blocking(brokers, &groups));
+    let facts = Facts {
+        transactions,
+        has_all_clients: clients.of_brokers.len() == brokers.ids.len(),
+        clients: clients.merged(),
+        groups,
+        time_s: client::now_ms() / 1_000,
+        ..Facts::default()
+    };
+    let mut by_group = HashMap::<_, Vec<_>>::new();
+    for finding in evaluate(&facts) {
+        if let Some(id) = finding.subject.strip_prefix("group ") {
+            by_group.entry(id.to_owned()).or_default().push(finding);
+        }
+    }
+    by_group
+}
+
+/// Returns groups whose members keep leaving, and that a listing has omitted, as it does when they have no member at the moment.
+fn unlisted_unstable_groups<'a>(clients: &'a [Client], listed: &[Group]) -> Vec<&'a str> {
+    let troubles = clients.iter().flat_map(|client| &client.troubles);
+    let unstable =
+        troubles.filter(|it| it.reason == Reason::LeftGroup && it.count >= troubles::DEPARTURES_MIN);
+    let mut ids: BTreeSet<&str> = unstable.map(|it| it.resource.parts().1).collect();
+    listed.iter().for_each(|group| _ = ids.remove(&*group.id));
+    ids.into_iter().take(FINDINGS_MAX).collect()
 }
 
 fn brokers_of_topics(snapshot: &Snapshot) -> HashMap<String, HashSet<BrokerId>> {
@@ -91,61 +141,32 @@ fn brokers_of_topics(snapshot: &Snapshot) -> HashMap<String, HashSet<BrokerId>> 
     brokers
 }
 
+/// Returns the findings, the most urgent first.
 fn evaluate(facts: &Facts) -> Vec<Finding> {
     let mut findings =
         [groups::evaluate(facts), troubles::evaluate(facts), resources::evaluate(facts)].concat();
-    let mut counts = HashMap::<String, usize>::new();
-    findings.retain(|finding| {
-        let count = counts.entry(finding.check.clone()).or_default();
-        *count += 1;
-        *count <= FINDINGS_MAX
-    });
-    for finding in findings.iter_mut().rev() {
-        if let Some(count) = counts.remove(&finding.check).filter(|count| *count > FINDINGS_MAX) {
-            finding
-                .message
-                .push_str(&format!(" ({} more findings of this kind are not shown)", count - FINDINGS_MAX));
-        }
-    }
+    findings.sort_by_key(|finding| finding.severity);
     findings
 }
 
-/// Finds the oldest open transaction of each partition in which a group is blocked: its producer id, and its transactional id if a
-/// coordinator has yet to finish it.
-async fn blocking_transactions(
-    cluster: &Cluster,
-    groups: &[Group],
-) -> Result<facts::Transactions, ClientError> {
-    let mut blocked = std::collections::BTreeSet::new();
-    for group in groups {
-        blocked.extend(
-            group
-                .partitions
-                .iter()
-                .filter(|it| it.state == State::Blocked)
-                .map(|it| (it.topic.clone(), it.partition)),
-        );
-    }
-    if blocked.is_empty() {
-        return Ok(HashMap::new());
-    }
-    let blocked = Vec::from_iter(blocked);
-    let (producers, listed) =
-        tokio::join!(transactions::producers(cluster, &blocked), transactions::list(cluster));
-    let ids = unfinished_ids(listed?.into_iter().map(|(_, it)| it));
-    let found = blocked.into_iter().zip(producers).filter_map(|(partition, producers)| {
-        let open = producers.ok()?.into_iter().filter(|it| it.current_txn_start_offset >= 0);
-        let oldest = open.min_by_key(|it| it.current_txn_start_offset)?.producer_id;
-        Some((partition, (oldest, ids.get(&oldest).cloned())))
+/// Keeps the first findings of each check and severity, and counts the others. `is_cut` says that not all groups were read.
+fn limited(mut findings: Vec<Finding>, is_cut: bool) -> Vec<Finding> {
+    let mut counts = BTreeMap::<_, usize>::new();
+    findings.retain(|finding| {
+        let count = counts.entry((finding.check.clone(), finding.severity)).or_default();
+        *count += 1;
+        *count <= FINDINGS_MAX
     });
-    Ok(found.collect())
-}
-
-/// Returns the transactional ids of the unfinished transactions, by producer id. The remedy for any other is an abort in its partition,
-/// which would discard committed records of one in `PrepareCommit`.
-fn unfinished_ids(listed: impl IntoIterator<Item = TransactionState>) -> HashMap<i64, String> {
-    let unfinished = listed
-        .into_iter()
-        .filter(|it| it.transaction_state == *"Ongoing" || it.transaction_state.starts_with("Prepare"));
-    unfinished.map(|it| (it.producer_id, it.transactional_id.to_string())).collect()
+    let at_least = if is_cut { "at least " } else { "" };
+    for finding in findings.iter_mut().rev() {
+        if let Some(count) =
+            counts.remove(&(finding.check.clone(), finding.severity)).filter(|count| *count > FINDINGS_MAX)
+        {
+            let more = count - FINDINGS_MAX;
+            finding
+                .message
+                .push_str(&format!(" ({at_least}{more} more findings of this kind are not shown)"));
+        }
+    }
+    findings
 }

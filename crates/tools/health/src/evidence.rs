@@ -1,5 +1,7 @@
 //! Reads the brokers' reports about their clients, groups and resources, and merges them.
 
+mod groups;
+
 use std::cmp::Reverse;
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, HashMap, HashSet};
@@ -8,7 +10,6 @@ use std::time::Duration;
 
 use client::{ClientError, Cluster, Target};
 use diagnosis::clients::{self, Client, Reason, Traffic, Trouble};
-use diagnosis::progress::{self, Group, Partition, State};
 use futures_util::future::join_all;
 use model::BrokerId;
 use protocol::diagnostics::DiagnosticsRequest;
@@ -16,6 +17,8 @@ use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
 use crate::snapshot::within;
+pub(crate) use groups::describe;
+pub use groups::{GroupReports, States, add_progress, event_row, urgency};
 
 /// The brokers to ask, and how long to wait for each.
 #[derive(Clone, Copy, Debug)]
@@ -38,18 +41,6 @@ impl Brokers<'_> {
         self.read(clients::SECTION, topic.as_slice()).await
     }
 
-    /// Reads the states of `groups`, or the notable ones of all groups. A coordinator that fails leaves its groups without states.
-    pub async fn states(self, groups: &[&str]) -> States {
-        let reports = self.read::<Vec<Group>>(progress::SECTION, groups).await.of_brokers;
-        let index = |group: Group| {
-            (
-                group.id,
-                group.partitions.into_iter().map(|it| ((it.topic.clone(), it.partition), it)).collect(),
-            )
-        };
-        States(reports.into_iter().flat_map(|(_, groups)| groups).map(index).collect())
-    }
-
     pub(crate) async fn read<T: DeserializeOwned + Default>(
         self,
         section: &str,
@@ -59,52 +50,35 @@ impl Brokers<'_> {
         let request = DiagnosticsRequest { section: section.into(), names, ..DiagnosticsRequest::default() };
         let mut requests = Vec::new();
         for id in self.ids {
-            requests.push(within(self.timeout, self.cluster.diagnostics(Target::Broker(*id), &request)));
+            requests.push(self.read_one(*id, &request));
         }
-        let mut reports = Reports::default();
-        for (body, id) in join_all(requests).await.into_iter().zip(self.ids) {
-            let invalid =
-                |error| ClientError::Invalid(format!("failed to parse the section {section}: {error}"));
-            match body
-                .and_then(|body| body.map(|body| serde_json::from_slice(&body)).transpose().map_err(invalid))
-            {
+        Reports::of(self.ids, join_all(requests).await)
+    }
+
+    /// Returns `None` if the broker does not have the section.
+    async fn read_one<T: DeserializeOwned>(
+        self,
+        id: BrokerId,
+        request: &DiagnosticsRequest,
+    ) -> Result<Option<T>, ClientError> {
+        let body = within(self.timeout, self.cluster.diagnostics(Target::Broker(id), request)).await?;
+        let invalid =
+            |error| ClientError::Invalid(format!("failed to parse the section {}: {error}", request.section));
+        body.map(|body| serde_json::from_slice(&body)).transpose().map_err(invalid)
+    }
+}
+
+impl<T: Default> Reports<T> {
+    fn of(ids: &[BrokerId], results: Vec<Result<Option<T>, ClientError>>) -> Self {
+        let mut reports = Self::default();
+        for (id, result) in ids.iter().zip(results) {
+            match result {
                 Ok(report) => reports.of_brokers.extend(report.map(|report| (*id, report))),
                 Err(error) => reports.errors.push((*id, error)),
             }
         }
         reports
     }
-}
-
-/// The states of partitions, by group, topic and index.
-#[derive(Debug, Default)]
-pub struct States(HashMap<String, BTreeMap<(String, i32), Partition>>);
-
-impl States {
-    #[must_use]
-    pub fn get(&self, group: &str, topic: &str, partition: i32) -> Option<&Partition> {
-        self.0.get(group)?.get(&(topic.to_owned(), partition))
-    }
-
-    pub fn of_group(&self, group: &str) -> impl Iterator<Item = &Partition> + use<'_> {
-        self.0.get(group).into_iter().flat_map(BTreeMap::values)
-    }
-}
-
-/// Returns a key that sorts the worst partition first, and keeps the order of the healthy ones.
-#[must_use]
-pub fn urgency(partition: Option<&Partition>) -> (State, Reverse<i64>) {
-    partition.map_or((State::Reading, Reverse(0)), |it| (it.state.min(State::Reading), Reverse(it.lost)))
-}
-
-/// Adds the worst state of `partitions`, and the records that they have lost, to a row of output.
-pub fn add_progress<'a>(row: &mut Value, partitions: impl IntoIterator<Item = &'a Partition>) {
-    let summary = partitions
-        .into_iter()
-        .map(|it| (it.state, it.lost))
-        .reduce(|a, b| (a.0.min(b.0), a.1.saturating_add(b.1)));
-    row["progress"] = json!(summary.map(|(state, _)| state.name()));
-    row["lost"] = json!(summary.map(|(_, lost)| lost));
 }
 
 impl Reports<Vec<Client>> {
@@ -169,6 +143,9 @@ fn merge(sum: &mut Client, other: &Client) {
     if sum.software.is_empty() {
         sum.software.clone_from(&other.software);
     }
+    if sum.transactional_id.is_empty() {
+        sum.transactional_id.clone_from(&other.transactional_id);
+    }
     sum.connections += other.connections;
     sum.connected_s_ago = sum.connected_s_ago.into_iter().chain(other.connected_s_ago).min();
     add(&mut sum.traffic, other.traffic);
@@ -181,8 +158,7 @@ fn merge(sum: &mut Client, other: &Client) {
         };
         add(&mut known.traffic, topic.traffic);
         known.has_written |= topic.has_written;
-        known.has_unfetched |= topic.has_unfetched;
-        known.advanced_s_ago = known.advanced_s_ago.into_iter().chain(topic.advanced_s_ago).min();
+        known.read_s_ago = known.read_s_ago.into_iter().chain(topic.read_s_ago).min();
     }
     for trouble in &other.troubles {
         match sum.troubles.iter_mut().find(|it| it.key() == trouble.key()) {
@@ -220,7 +196,7 @@ pub fn client_row(client: &Client) -> Value {
         "producers_per_minute": client.new_producers.iter().sum::<u64>(),
         "throttled_ms_per_minute": client.throttled_ms_per_minute,
         "writes": client.topics.iter().filter(|it| it.has_written).map(|it| &*it.topic).collect::<Value>(),
-        "reads": client.topics.iter().filter(|it| it.advanced_s_ago.is_some()).map(|it| &*it.topic).collect::<Value>(),
+        "reads": client.topics.iter().filter(|it| it.read_s_ago.is_some()).map(|it| &*it.topic).collect::<Value>(),
         "troubles": troubles.collect::<Value>(),
     })
 }

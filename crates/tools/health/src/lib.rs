@@ -16,13 +16,14 @@
 mod diagnose;
 pub mod evidence;
 mod inspect;
+mod naming;
 mod rules;
 mod snapshot;
 
-pub use diagnose::{Diagnosis, diagnose};
+pub use diagnose::{Diagnosis, diagnose, diagnose_groups};
 pub use findings::{Area, Check, Finding, NodeReport, Severity, VOTER_SILENCE_MAX_MS, alert_rules, checks};
 pub use inspect::inspect;
 pub use rules::{
-    Problem, blocked_groups, by_cause, evaluate, offline_partitions, under_replicated_partitions,
+    Problem, blocked_groups, by_cause, evaluate, leaderless, offline_partitions, under_replicated_partitions,
 };
 pub use snapshot::{Snapshot, fenced_brokers};

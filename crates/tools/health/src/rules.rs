@@ -7,7 +7,7 @@ mod partitions;
 #[cfg(test)]
 mod tests;
 
-pub use causes::{Problem, blocked_groups, by_cause};
+pub use causes::{Problem, blocked_groups, by_cause, leaderless};
 pub(crate) use leadership::uneven_leadership;
 pub(crate) use partitions::topic_settings;
 pub use partitions::{offline_partitions, under_replicated_partitions};

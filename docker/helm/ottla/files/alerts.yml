@@ -93,7 +93,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $value }} partitions have no leader"
-          action: "Start the brokers that `ottla partition list --unhealthy` names. If their data is lost, `ottla partition elect TOPIC --unclean` elects a replica that may lack records."
+          action: "Start the brokers that `ottla partition list --unhealthy` names. If their data is lost, `ottla partition elect TOPIC --unclean` elects a replica that may lack records, which are then lost."
       - alert: KafkaWritesRefused
         expr: "kafka_server_replicamanager_underminisrpartitioncount > 0"
         for: 1m
@@ -200,7 +200,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.log_dir }} of {{ $labels.instance }} is almost full, or will be within a day"
-          action: "Enlarge the volume, or limit large topics with `ottla config set topic:TOPIC retention.bytes=BYTES`."
+          action: "Enlarge the volume, or limit large topics with `ottla config set topic:TOPIC retention.bytes=BYTES`, which deletes the oldest records of each larger partition."
       - alert: KafkaLogsNotCompacted
         expr: "sum by (instance) (kafka_log_logcleanermanager_uncleanable_partitions_count) > 0"
         for: 15m
@@ -225,28 +225,28 @@ groups:
   - name: ottla-clients
     rules:
       - alert: KafkaGroupLostRecords
-        expr: "max by (kafka_cluster, consumergroup, topic) (ottla_group_lost_records) > 0"
+        expr: "max by (kafka_cluster, consumergroup, topic) (ottla_group_lost_records) > 0 unless on (kafka_cluster, consumergroup, topic) ottla_group_needs_attention == 0"
         for: 0m
         labels: {severity: warning}
         annotations:
           summary: "Group {{ $labels.consumergroup }} lost {{ $value }} records of {{ $labels.topic }} to retention"
           action: "Have the records sent again if they matter. To lose no more, speed up the consumers, or raise the topic's retention.ms and retention.bytes."
       - alert: KafkaUnreadRecordsExpire
-        expr: "max by (kafka_cluster, consumergroup, topic) (ottla_group_partitions{state=\"expiring\"}) > 0"
+        expr: "max by (kafka_cluster, consumergroup, topic) (ottla_group_partitions{state=\"expiring\"}) > 0 unless on (kafka_cluster, consumergroup, topic) ottla_group_needs_attention == 0"
         for: 2m
         labels: {severity: warning}
         annotations:
           summary: "Retention will soon delete records of {{ $labels.topic }} that group {{ $labels.consumergroup }} has not read"
-          action: "Keep the records with `ottla config set topic:TOPIC retention.ms=-1 retention.bytes=-1` until the group has caught up, if the disks have room."
+          action: "Speed up the consumers, or raise the topic's retention until the group has caught up, if the disks have room."
       - alert: KafkaGroupFarBehind
-        expr: "max by (kafka_cluster, consumergroup, topic) (ottla_group_lag_seconds) > 600 unless on (kafka_cluster, consumergroup, topic) (ottla_group_partitions unless on (kafka_cluster, consumergroup, topic) ottla_group_partitions{state=\"behind\"})"
+        expr: "max by (kafka_cluster, consumergroup, topic) (ottla_group_lag_seconds or ottla_group_lag_seconds_max) > 600 unless on (kafka_cluster, consumergroup, topic) ottla_group_needs_attention == 0 unless on (kafka_cluster, consumergroup, topic) (ottla_group_partitions unless on (kafka_cluster, consumergroup, topic) ottla_group_partitions{state=\"behind\"})"
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: "Group {{ $labels.consumergroup }} is {{ $value | humanizeDuration }} behind on {{ $labels.topic }}"
           action: "Find what slows its consumers down; `ottla group lag GROUP --partitions --sample 10s` shows their rates."
       - alert: KafkaGroupStandsStill
-        expr: "sum by (kafka_cluster, consumergroup, topic) (kafka_consumergroup_lag unless ottla_group_lag_seconds == 0) > 0 and on (kafka_cluster, consumergroup, topic) (ottla_group_partitions{state=~\"stuck|blocked|stopped\"} or (sum by (kafka_cluster, consumergroup, topic) (changes(kafka_consumergroup_current_offset[15m])) == 0 unless on (kafka_cluster, consumergroup, topic) ottla_group_partitions))"
+        expr: "(sum by (kafka_cluster, consumergroup, topic) (kafka_consumergroup_lag unless ottla_group_lag_seconds == 0) or sum by (kafka_cluster, consumergroup, topic) (kafka_consumergroup_lag_sum unless ottla_group_lag_seconds_max == 0 unless on (kafka_cluster, consumergroup, topic) kafka_consumergroup_lag)) > 0 and on (kafka_cluster, consumergroup, topic) (ottla_group_partitions{state=~\"stuck|blocked|rebalancing|stopped\"} or (sum by (kafka_cluster, consumergroup, topic) (changes(kafka_consumergroup_current_offset[15m])) == 0 unless on (kafka_cluster, consumergroup, topic) ottla_group_partitions)) unless on (kafka_cluster, consumergroup, topic) ottla_group_needs_attention == 0"
         for: 15m
         labels: {severity: warning}
         annotations:
@@ -265,7 +265,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "A transaction has been open for over 15 minutes and blocks read_committed consumers"
-          action: "If its producer is gone, run `ottla txn abort TOPIC --producer ID`; `ottla txn list` shows open transactions."
+          action: "`ottla txn list` shows the open transactions, and `ottla doctor` whether one must be aborted."
       - alert: KafkaDeadLetterTopicMisconfigured
         expr: "max by (kafka_cluster, group) (ottla_share_group_dead_letter_topic_misconfigured) > 0"
         for: 5m

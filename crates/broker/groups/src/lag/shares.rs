@@ -34,7 +34,7 @@ pub trait SharePositions: fmt::Debug + Send + Sync {
 #[derive(Debug, Default)]
 pub(crate) struct ShareProgress {
     /// Start offsets by group, topic and partition.
-    pub(super) starts: HashMap<(Arc<str>, Arc<str>, i32), Offset>,
+    pub(crate) starts: HashMap<(Arc<str>, Arc<str>, i32), Offset>,
     /// The groups of which all positions were read.
     complete: HashSet<Arc<str>>,
 }
@@ -46,7 +46,7 @@ impl ShareProgress {
     }
 }
 
-fn is_share(group: &GroupSnapshot) -> bool {
+pub(super) fn is_share(group: &GroupSnapshot) -> bool {
     group.group_type == "share"
 }
 

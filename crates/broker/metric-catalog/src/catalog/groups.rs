@@ -57,10 +57,14 @@ metrics! {
     GROUP_LAG_SECONDS = Gauge "ottla_group_lag_seconds" ["consumergroup", "topic", "partition"];
     /// Same as `ottla_group_lag_seconds`, in milliseconds.
     GROUP_LAG_MS = Gauge "kafka_consumer_lag_millis" ["consumergroup", "topic", "partition"];
+    /// The largest `ottla_group_lag_seconds` of the topic's partitions.
+    GROUP_LAG_SECONDS_MAX = Gauge "ottla_group_lag_seconds_max" ["consumergroup", "topic"];
     /// Partitions of the group in each state, such as `reading` or `stuck`. Sampled at least once a minute.
     GROUP_PARTITIONS = Gauge "ottla_group_partitions" ["consumergroup", "topic", "state"];
     /// Offsets that were deleted before the group read them. Returns to 0 a day after the group has skipped them.
     GROUP_LOST = Gauge "ottla_group_lost_records" ["consumergroup", "topic"];
+    /// 1 if the doctor has a finding about the group in this topic that is more than a note, and the group is not muted.
+    GROUP_NEEDS_ATTENTION = Gauge "ottla_group_needs_attention" ["consumergroup", "topic"];
     /// Share sessions: share group members that fetch from this broker.
     SHARE_SESSIONS = Gauge "kafka_server_sharesessioncache_sharesessionscount" [];
     /// Partitions in share sessions, counted once per session.

@@ -64,7 +64,8 @@ const SCHEMA_REGISTRY_PERMISSIONS: &[Permission] = &[
 /// The permissions of Ottla's private Diagnostics API. The section selects among them.
 const DIAGNOSTICS_PERMISSIONS: &[Permission] = &[
     permission(Operation::Alter, ResourceType::Cluster, Refused).when("for a node's metrics and log"),
-    permission(Operation::ClusterAction, ResourceType::Cluster, Refused).when("for a console session"),
+    permission(Operation::ClusterAction, ResourceType::Cluster, Refused)
+        .when("for a console session, and a client's fetches"),
     permission(Operation::Describe, ResourceType::Cluster, Refused)
         .when("for a broker's history and other users' clients"),
     permission(Operation::Describe, ResourceType::Topic, Other).when("for a topic's history"),

@@ -1,16 +1,15 @@
 //! The sections from which the doctor diagnoses applications. Each omits what the caller may not describe.
 
-use std::collections::HashSet;
-
 use diagnosis::clients::{Client, Resource};
-use diagnosis::progress::Group;
+use diagnosis::progress::Page;
 use diagnosis::resources::Resources;
-use groups::Groups;
+use groups::{Groups, PageRequest};
 use model::{ApiError, ErrorCode};
 use monitoring::Monitoring;
 use node::Node;
 use node::caller::CallerAccess;
 use protocol::diagnostics::{DiagnosticsRequest, FirstTimestamp, OffsetRange};
+use protocol::tags;
 use security::acl::{CLUSTER_NAME, Operation, ResourceType};
 
 fn is_visible(access: &CallerAccess<'_>, resource: Resource<&str>) -> bool {
@@ -34,6 +33,9 @@ pub(super) fn clients(node: &Node, request: &DiagnosticsRequest, access: &Caller
             }
             client.topics.retain(|it| is_visible(access, Resource::Topic(&it.topic)));
             client.troubles.retain(|it| is_visible(access, it.resource.map(|name| name)));
+            if !is_visible(access, Resource::TransactionalId(&client.transactional_id)) {
+                client.transactional_id.clear();
+            }
         }
         request.names.first().is_none_or(|topic| {
             client.topics.retain(|it| it.topic == **topic);
@@ -44,25 +46,22 @@ pub(super) fn clients(node: &Node, request: &DiagnosticsRequest, access: &Caller
     clients
 }
 
+/// Returns a page of groups with about `entries_max` partitions, members and events.
 pub(super) fn progress(
     groups: &Groups,
     request: &DiagnosticsRequest,
     access: &CallerAccess<'_>,
-) -> Vec<Group> {
-    let names: HashSet<&str> = request.names.iter().map(|name| name.as_str()).collect();
-    let all = groups.progress();
-    let wanted = all.iter().filter(|group| names.is_empty() || names.contains(&*group.id));
-    let visible = wanted.filter(|group| is_visible(access, Resource::Group(&group.id))).map(|group| {
-        let shown = group.partitions.iter().filter(|partition| !names.is_empty() || partition.is_notable());
-        let mut topics: HashSet<&str> = shown.map(|partition| &*partition.topic).collect();
-        topics.retain(|topic| is_visible(access, Resource::Topic(topic)));
-        let mut group = group.clone();
-        group.partitions.retain(|partition| topics.contains(&*partition.topic));
-        group.partitions.shrink_to_fit();
-        group.topics.retain(|topic| is_visible(access, Resource::Topic(topic)));
-        group
-    });
-    visible.collect()
+    entries_max: usize,
+) -> Page {
+    let names: Vec<&str> = request.names.iter().map(|name| name.as_str()).collect();
+    let start = request.unknown_tags.read(tags::PAGE_START).unwrap_or(0);
+    groups.progress(&PageRequest {
+        names: &names,
+        start: usize::try_from(start).unwrap_or(usize::MAX),
+        entries_max,
+        may_see_group: &|group| is_visible(access, Resource::Group(group)),
+        may_see_topic: &|topic| is_visible(access, Resource::Topic(topic)),
+    })
 }
 
 pub(super) fn resources(monitoring: &Monitoring, access: &CallerAccess<'_>) -> Resources {

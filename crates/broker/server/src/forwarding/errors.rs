@@ -10,7 +10,7 @@ const DECODED_BYTES_MAX: usize = 64 << 10;
 
 macro_rules! forwarded {
     ($($api:ident => $module:ident::$request:ident,)*) => {
-        fn recorder(api: ApiKey) -> Option<fn(&RequestContext, &Bytes)> {
+        pub(super) fn recorder(api: ApiKey) -> Option<fn(&RequestContext, &Bytes)> {
             match api {
                 $(ApiKey::$api => Some(note_as::<messages::$module::$request>),)*
                 _ => None,
@@ -55,13 +55,5 @@ pub(super) fn note(context: &RequestContext, answer: &Bytes) {
 fn note_as<Q: Request>(context: &RequestContext, answer: &Bytes) {
     if let Ok(response) = decode_response::<Q>(answer.clone(), context.api_version) {
         context.note_errors(&response);
-    }
-}
-
-#[test]
-fn every_forwarded_api_is_listed() {
-    let forwarded = crate::start::test_node::APIS.iter().filter(|api| api.forwarding.is_some());
-    for api in forwarded.filter_map(|api| api.key.kafka()) {
-        assert!(recorder(api).is_some(), "{api:?}");
     }
 }

@@ -39,6 +39,7 @@ pub(super) fn handle(context: Context, input: Decoder) -> protocol::wire::Result
         expected: has_id.then_some(expected),
         only_abort: request.unknown_tags.has(tags::TRANSACTION_START).then_some(started),
     };
+    context.origin.client().inspect(|client| client.set_transactional_id(&transactional_id));
     let version = context.api_version;
     let respond = move |outcome| respond(version, outcome);
     Ok(replies::answer(context, transactional_id, TxnRequest::InitProducerId(init), respond))

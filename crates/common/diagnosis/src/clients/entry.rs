@@ -1,5 +1,6 @@
 //! The bounded state of one client. Times are seconds of the table's clock.
 
+use super::fetches::Positions;
 use super::{
     Client, Failure, INTERVAL_S, Identity, RECENT_S, Reason, Resource, TopicName, TopicUse, Traffic, Trouble,
     truncate,
@@ -15,8 +16,8 @@ const RETRIES_S: u32 = 90;
 const RETRIES_MIN: u64 = 10;
 /// A trouble without an occurrence for this long is the first of its reason to make room.
 const STALE_S: u32 = 60;
-/// Another partition replaces [`TopicEntry::probe`] if that one is not fetched for this long.
-const PROBE_S: u32 = 30;
+/// A transaction may stay open for this long after its producer has gone, so the producer is remembered.
+const TRANSACTIONAL_S: u32 = 3_600;
 
 /// One occurrence of a trouble.
 #[derive(Clone, Copy)]
@@ -48,16 +49,6 @@ impl<'a> Occurrence<'a> {
     }
 }
 
-/// The records that a fetch returned from one partition.
-#[derive(Clone, Copy, Debug)]
-pub struct Read {
-    pub partition: i32,
-    pub offset: i64,
-    pub bytes: usize,
-    /// Whether further records follow them.
-    pub has_more: bool,
-}
-
 #[derive(Debug, Default)]
 pub(super) struct Entry {
     pub(super) software: Box<str>,
@@ -65,6 +56,8 @@ pub(super) struct Entry {
     pub(super) connected_at: Option<u32>,
     pub(super) used_at: u32,
     pub(super) producers: Window,
+    pub(super) transactional_id: Box<str>,
+    pub(super) positions: Positions,
     written: Window,
     read: Window,
     throttled_ms: Window,
@@ -79,17 +72,7 @@ struct TopicEntry {
     written: Window,
     read: Window,
     has_written: bool,
-    probe: Option<Probe>,
-}
-
-/// The reads of one partition, which stands for the topic. They tell a consumer that advances from one that repeats a fetch or has paused.
-#[derive(Clone, Copy, Debug)]
-struct Probe {
-    partition: i32,
-    offset: i64,
-    has_more: bool,
-    read_at: u32,
-    advanced_at: u32,
+    read_at: Option<u32>,
 }
 
 #[derive(Debug)]
@@ -112,10 +95,10 @@ impl TroubleEntry {
 }
 
 impl Entry {
-    /// An upper bound on the heap memory of an entry, with its identity and software.
+    /// An upper bound on the heap memory of an entry, with its names but without its positions.
     #[cfg(test)]
     pub(super) const BYTES_MAX: usize = size_of::<(Identity, Self)>()
-        + 3 * 256
+        + 4 * 256
         + TOPICS_MAX * size_of::<TopicEntry>()
         + TROUBLES_MAX.next_power_of_two() * size_of::<TroubleEntry>()
         + TROUBLES_MAX * 2 * 256;
@@ -128,21 +111,12 @@ impl Entry {
         }
     }
 
-    pub(super) fn read(
-        &mut self,
-        now: u32,
-        topic: &TopicName,
-        Read { partition, offset, bytes, has_more }: Read,
-    ) {
+    pub(super) fn read(&mut self, now: u32, topic: &TopicName, bytes: usize) {
         self.read.add(now, bytes as u64);
-        let Some(topic) = self.topic(now, topic) else { return };
-        topic.read.add(now, bytes as u64);
-        let advanced_at = match topic.probe {
-            Some(probe) if (probe.partition, probe.offset) == (partition, offset) => probe.advanced_at,
-            Some(probe) if probe.partition != partition && now < probe.read_at + PROBE_S => return,
-            _ => now,
-        };
-        topic.probe = Some(Probe { partition, offset, has_more, read_at: now, advanced_at });
+        if let Some(topic) = self.topic(now, topic) {
+            topic.read.add(now, bytes as u64);
+            topic.read_at = Some(now);
+        }
     }
 
     fn topic(&mut self, now: u32, name: &TopicName) -> Option<&mut TopicEntry> {
@@ -209,7 +183,8 @@ impl Entry {
     /// Drops old troubles, and returns whether the client is still of interest.
     pub(super) fn expire(&mut self, now: u32) -> bool {
         self.troubles.retain(|trouble| now <= trouble.last_at + trouble.reason.retention_s());
-        self.connections > 0 || now <= self.used_at + RECENT_S || !self.troubles.is_empty()
+        let retention_s = if self.transactional_id.is_empty() { RECENT_S } else { TRANSACTIONAL_S };
+        self.connections > 0 || now <= self.used_at + retention_s || !self.troubles.is_empty()
     }
 
     /// Estimates how much an operator would miss the entry.
@@ -231,8 +206,8 @@ impl Entry {
             topic: it.name.to_string(),
             traffic: traffic(&it.written, &it.read),
             has_written: it.has_written,
-            advanced_s_ago: it.probe.map(|probe| now.saturating_sub(probe.advanced_at)),
-            has_unfetched: it.probe.is_some_and(|probe| probe.has_more),
+            read_s_ago: it.read_at.map(|at| now.saturating_sub(at)),
+            has_unfetched: false,
         };
         let trouble = |it: &TroubleEntry| Trouble {
             reason: it.reason,
@@ -255,6 +230,7 @@ impl Entry {
             traffic: traffic(&self.written, &self.read),
             new_producers,
             throttled_ms_per_minute: self.throttled_ms.per_minute(now),
+            transactional_id: self.transactional_id.to_string(),
             topics: self.topics.iter().map(topic).collect(),
             troubles: self.troubles.iter().filter(|it| it.is_reported()).map(trouble).collect(),
         }

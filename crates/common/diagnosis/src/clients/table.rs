@@ -7,13 +7,13 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::sync::atomic::Ordering::Relaxed;
-use std::sync::atomic::{AtomicU32, AtomicU64};
+use std::sync::atomic::{AtomicU32, AtomicU64, AtomicUsize};
 use std::sync::{Arc, Weak};
 
 use parking_lot::Mutex;
 
-use super::entry::{Entry, Occurrence, Read};
-use super::{Client, INTERVAL_S, Identity, Reason, TopicName, truncate};
+use super::entry::{Entry, Occurrence};
+use super::{Client, Fetched, Fetches, INTERVAL_S, Identity, Reason, TopicName, truncate};
 
 const CLIENTS_MAX: usize = 2048;
 /// The traffic of an evicted client is ignored for up to this long, so that a broker with too many clients does not evict on every request.
@@ -28,20 +28,48 @@ pub struct ClientTable {
     now: AtomicU32,
     /// Occurrences since the node started, in the order of [`Reason::ALL`].
     totals: [AtomicU64; Reason::ALL.len()],
+    /// The memory of all fetch positions, and its limit, in bytes.
+    position_bytes: AtomicUsize,
+    position_bytes_max: AtomicUsize,
 }
 
 impl ClientTable {
     /// Sets the time, in seconds since the node started, and forgets what is old. Call it about once a second.
     pub fn advance(&self, now: u32) {
         if self.now.swap(now, Relaxed) / INTERVAL_S != now / INTERVAL_S {
-            self.entries.lock().retain(|_, entry| entry.lock().expire(now));
+            let mut entries = self.entries.lock();
+            entries.retain(|_, entry| entry.lock().expire(now));
+            let bytes = entries.values().map(|entry| entry.lock().positions.expire(now)).sum();
+            self.position_bytes.store(bytes, Relaxed);
         }
+    }
+
+    /// Sets the memory that fetch positions may take. None are recorded before this call.
+    pub fn limit_positions(&self, bytes_max: usize) {
+        self.position_bytes_max.store(bytes_max, Relaxed);
+    }
+
+    #[must_use]
+    pub fn position_bytes(&self) -> usize {
+        self.position_bytes.load(Relaxed)
+    }
+
+    /// Returns the fetches of the client with this address and id, unless it is unknown or several users share both.
+    #[must_use]
+    pub fn fetches(&self, address: IpAddr, client_id: &str, topic: &str, partition: i32) -> Option<Fetches> {
+        let partial = Identity::new(address, client_id, "");
+        let now = self.now.load(Relaxed);
+        let entries = self.entries.lock();
+        let mut found = of_any_user(&entries, &partial)
+            .filter_map(|(_, it)| it.lock().positions.report(now, topic, partition));
+        found.next().filter(|_| found.next().is_none())
     }
 
     /// Counts a connection until the result is dropped.
     #[must_use]
     pub fn connect(self: &Arc<Self>, identity: Identity) -> Connection {
-        let connection = Connection { table: Arc::clone(self), identity, link: Mutex::default() };
+        let connection =
+            Connection { table: Arc::clone(self), identity, link: Mutex::default(), token: Arc::new(()) };
         connection.update(0, |entry, now| entry.connected_at = Some(now));
         connection
     }
@@ -69,9 +97,7 @@ impl ClientTable {
     pub fn identify(&self, address: IpAddr, client_id: &str) -> Identity {
         let partial = Identity::new(address, client_id, "");
         let entries = self.entries.lock();
-        let candidates = entries.range(&partial..).map(|(identity, _)| identity);
-        let mut found =
-            candidates.take_while(|it| it.address == partial.address && it.client_id == partial.client_id);
+        let mut found = of_any_user(&entries, &partial).map(|(identity, _)| identity);
         found.next().filter(|_| found.next().is_none()).unwrap_or(&partial).clone()
     }
 
@@ -104,6 +130,15 @@ impl ClientTable {
     }
 }
 
+/// Returns the entries with the address and client id of `partial`, whose user is empty.
+fn of_any_user<'a>(
+    entries: &'a BTreeMap<Identity, Shared>,
+    partial: &'a Identity,
+) -> impl Iterator<Item = (&'a Identity, &'a Shared)> {
+    let is_same = |it: &Identity| it.address == partial.address && it.client_id == partial.client_id;
+    entries.range(partial..).take_while(move |(identity, _)| is_same(identity))
+}
+
 /// Removes a quarter of the entries. Every address keeps its weightiest client before any keeps a second, and so on. A flood of client ids
 /// thus displaces only the least remarkable clients of its own address.
 fn evict(entries: &mut BTreeMap<Identity, Shared>, now: u32) {
@@ -130,6 +165,8 @@ pub struct Connection {
     table: Arc<ClientTable>,
     identity: Identity,
     link: Mutex<Link>,
+    /// Fetch positions refer to it weakly, to tell connections apart and to see which are open.
+    token: Arc<()>,
 }
 
 #[derive(Debug, Default)]
@@ -149,8 +186,23 @@ impl Connection {
         self.update(REENTRY_S, |entry, now| entry.wrote(now, topic, bytes));
     }
 
-    pub fn read(&self, topic: &TopicName, read: Read) {
-        self.update(REENTRY_S, |entry, now| entry.read(now, topic, read));
+    /// Counts the bytes of a fetch. A share consumer has no position, so it passes no `fetched`.
+    pub fn read(&self, topic: &TopicName, bytes: usize, fetched: Option<&Fetched>) {
+        let ClientTable { position_bytes, position_bytes_max, .. } = &*self.table;
+        let reserve = |bytes| {
+            let add = |used| Some(used + bytes).filter(|sum| *sum <= position_bytes_max.load(Relaxed));
+            position_bytes.fetch_update(Relaxed, Relaxed, add).is_ok()
+        };
+        self.update(REENTRY_S, |entry, now| {
+            entry.read(now, topic, bytes);
+            if let Some(fetched) = fetched {
+                entry.positions.record(now, &self.token, (topic, fetched), reserve);
+            }
+        });
+    }
+
+    pub fn set_transactional_id(&self, id: &str) {
+        self.update(0, |entry, _| entry.transactional_id = truncate(id).into());
     }
 
     pub fn created_producer(&self) {
@@ -282,13 +334,23 @@ mod tests {
     }
 
     #[test]
-    fn a_repeated_fetch_is_no_progress() {
+    fn fetch_positions_stay_within_their_limit_and_leave_with_their_client() {
         let table: Arc<ClientTable> = Arc::default();
+        table.limit_positions(10_000);
         let connection = connect(&table, 1, "a");
-        for (second, offset, expected) in [(0, 5, 0), (70, 5, 70), (80, 6, 0)] {
-            table.advance(second);
-            connection.read(&"t".into(), Read { partition: 0, offset, bytes: 1, has_more: true });
-            assert_eq!(table.report()[0].topics[0].advanced_s_ago, Some(expected));
+        for partition in 0..1_000 {
+            connection.read(
+                &"t".into(),
+                1,
+                Some(&Fetched { partition, offsets: 5..9, is_read_committed: false }),
+            );
         }
+        let end = |partition| table.fetches([10, 0, 0, 1].into(), "a", "t", partition).map(|it| it.end);
+        assert_eq!([end(0), end(999)], [Some(Some(9)), Some(None)]);
+        table.advance(INTERVAL_S);
+        assert!((1..=10_000).contains(&table.position_bytes()));
+        drop(connection);
+        table.advance(2 * RECENT_S);
+        assert_eq!((end(0), table.position_bytes()), (None, 0));
     }
 }

@@ -1,9 +1,12 @@
-//! Logs rebalances and evictions, with the same messages and fields for every group type. See `docs/logging.md`.
+//! Logs rebalances and evictions, with the same messages and fields for every group type (`docs/logging.md`), and queues the events
+//! of each group's timeline.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 
-use super::rebalances::{Departure, Rebalances};
+use model::Millis;
+
+use super::rebalances::{Departure, GroupEventKind, Rebalances};
 use crate::events::{TARGET, shorten};
 
 /// The reason for a rebalance.
@@ -103,9 +106,11 @@ pub(super) struct Identity {
 /// The group that a line is about.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct GroupLog<'a> {
-    pub(super) group_id: &'a str,
+    pub(super) group_id: &'a Arc<str>,
     pub(super) group_type: &'static str,
     pub(super) members: usize,
+    pub(super) time: Millis,
+    pub(super) rebalances: &'a Rebalances,
 }
 
 impl GroupLog<'_> {
@@ -122,23 +127,43 @@ impl GroupLog<'_> {
             client_reason = cause.client_reason.filter(|reason| !reason.is_empty()).map(shorten),
             "group rebalance started"
         );
+        // A share group's members continue while it is assigned anew.
+        if !self.is_share() {
+            let client_reason = own_words(cause.client_reason);
+            self.note(GroupEventKind::RebalanceStarted { reason: cause.reason.text(), client_reason });
+        }
     }
 
-    /// Queues the departure for the table of clients, and logs it if it is an eviction.
+    pub(super) fn rebalance_ended(self) {
+        self.note(GroupEventKind::RebalanceEnded { members: self.members });
+    }
+
+    pub(super) fn member_joins(self, client_id: &str, client_host: &Arc<str>) {
+        self.note(GroupEventKind::Joined {
+            client_id: shorten(client_id).into(),
+            client_host: Arc::clone(client_host),
+        });
+    }
+
+    /// Queues the departure, and logs it if it is an eviction.
     pub(super) fn member_departs(
         self,
-        rebalances: &Rebalances,
         member: &Identity,
         eviction: Option<Eviction>,
+        client_reason: Option<&str>,
     ) {
-        rebalances.note_departure(Departure {
-            group_id: self.group_id.into(),
-            client_id: Arc::clone(&member.client_id),
+        self.note(GroupEventKind::Left(Departure {
+            client_id: shorten(&member.client_id).into(),
             client_host: Arc::clone(&member.client_host),
             eviction: eviction.map(Eviction::text),
+            has_timed_out: matches!(
+                eviction,
+                Some(Eviction::SessionTimeout | Eviction::RebalanceTimeout | Eviction::SyncTimeout)
+            ),
+            client_reason: own_words(client_reason),
             members: self.members,
-            is_share: self.group_type == "share",
-        });
+            is_share: self.is_share(),
+        }));
         let Some(eviction) = eviction else { return };
         tracing::info!(
             target: TARGET,
@@ -152,12 +177,24 @@ impl GroupLog<'_> {
             "group member evicted"
         );
     }
+
+    fn is_share(self) -> bool {
+        self.group_type == "share"
+    }
+
+    fn note(self, kind: GroupEventKind) {
+        self.rebalances.note(self.group_id, self.time, kind);
+    }
+}
+
+fn own_words(client_reason: Option<&str>) -> Option<Box<str>> {
+    client_reason.filter(|reason| !reason.is_empty()).map(|reason| shorten(reason).into())
 }
 
 /// The effect of a consumer, share or streams group record, for logging.
 #[derive(Debug)]
 pub(super) enum Transition {
-    Joined(Arc<str>),
+    Joined(Identity),
     Changed(Arc<str>),
     Removed(Identity),
     /// `fallback` is the reason if no member change precedes the new epoch.
@@ -176,12 +213,16 @@ pub(super) struct ReplayLog {
     cause: Option<(Reason, Arc<str>)>,
     /// Members whose removal is being written, by group id and member id.
     evictions: HashMap<(Arc<str>, Arc<str>), Eviction>,
+    /// The members of a classic group that is being converted. Their new records are no joins.
+    converted: HashSet<Arc<str>>,
+    /// The groups with a rebalance that has not ended.
+    rebalancing: HashSet<Arc<str>>,
 }
 
 impl ReplayLog {
     /// Forgets the previous request or timer run, whose records have all been replayed or have failed by now.
     pub(super) fn reset(&mut self) {
-        *self = Self::default();
+        *self = Self { rebalancing: std::mem::take(&mut self.rebalancing), ..Self::default() };
     }
 
     /// Notes why a member is about to be removed.
@@ -189,21 +230,46 @@ impl ReplayLog {
         self.evictions.entry((Arc::clone(group_id), Arc::clone(member_id))).or_insert(eviction);
     }
 
-    pub(super) fn replayed(&mut self, rebalances: &Rebalances, group: GroupLog<'_>, transition: Transition) {
+    pub(super) fn converting<'a>(&mut self, member_ids: impl Iterator<Item = &'a Arc<str>>) {
+        self.converted.extend(member_ids.cloned());
+    }
+
+    pub(super) fn replayed(&mut self, group: GroupLog<'_>, transition: Transition) {
         match transition {
-            Transition::Joined(member_id) => self.cause = Some((Reason::MemberJoined, member_id)),
+            Transition::Joined(member) => {
+                if !self.converted.contains(&member.member_id) {
+                    group.member_joins(&member.client_id, &member.client_host);
+                }
+                self.cause = Some((Reason::MemberJoined, member.member_id));
+            }
             Transition::Changed(member_id) => self.cause = Some((Reason::MemberChanged, member_id)),
             Transition::Removed(member) => {
-                let eviction = self.evictions.remove(&(group.group_id.into(), Arc::clone(&member.member_id)));
-                group.member_departs(rebalances, &member, eviction);
+                let eviction =
+                    self.evictions.remove(&(Arc::clone(group.group_id), Arc::clone(&member.member_id)));
+                group.member_departs(&member, eviction, None);
                 self.cause = Some((eviction.map_or(Reason::MemberLeft, Reason::Evicted), member.member_id));
             }
-            Transition::NewEpoch { epoch, fallback } => match self.cause.take() {
-                Some((reason, member_id)) => group.rebalance_started(epoch, reason.by(&member_id)),
-                // The group is only being created.
-                None if group.members == 0 => {}
-                None => group.rebalance_started(epoch, fallback.into()),
-            },
+            Transition::NewEpoch { epoch, fallback } => {
+                match self.cause.take() {
+                    Some((reason, member_id)) => group.rebalance_started(epoch, reason.by(&member_id)),
+                    // The group is only being created.
+                    None if group.members == 0 => return,
+                    None => group.rebalance_started(epoch, fallback.into()),
+                }
+                self.rebalancing.extend((!group.is_share()).then(|| Arc::clone(group.group_id)));
+            }
         }
+    }
+
+    /// Ends the group's rebalance, if it has one and `state` returns that it has settled. Call it after a record has been applied.
+    pub(super) fn applied(&mut self, group: GroupLog<'_>, state: impl FnOnce() -> &'static str) {
+        if self.rebalancing.contains(group.group_id) && matches!(state(), "Stable" | "Empty") {
+            self.rebalancing.remove(group.group_id);
+            group.rebalance_ended();
+        }
+    }
+
+    pub(super) fn forget(&mut self, group_id: &str) {
+        self.rebalancing.remove(group_id);
     }
 }

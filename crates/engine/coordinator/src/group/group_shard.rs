@@ -16,7 +16,7 @@ use super::kind::{Group, Kind};
 use super::migration;
 use super::modern::{Context, GroupChange, ModernGroup};
 use super::offsets::{CommittedOffset, Offsets};
-use super::rebalances::Rebalances;
+use super::rebalances::{GroupEventKind, Rebalances};
 use super::records::{self, GroupRecord};
 use super::request::{GroupRequest, GroupResponse};
 use super::share::ShareGroup;
@@ -233,8 +233,16 @@ impl GroupShard {
                     // A record is also written, in the same generation, when a static member gets a new id.
                     let is_rebalanced = group.recorded_generation_id != Some(value.generation);
                     group.replay(&value);
-                    if is_rebalanced && !group.members.is_empty() && self.offsets_expire_at.is_some() {
-                        self.rebalances.count_classic();
+                    if is_rebalanced && self.offsets_expire_at.is_some() {
+                        let members = group.members.len();
+                        self.rebalances.note(
+                            &group.group_id,
+                            now.wall,
+                            GroupEventKind::RebalanceEnded { members },
+                        );
+                        if members > 0 {
+                            self.rebalances.count_classic();
+                        }
                     }
                     let ended = self.ended_consumer_group.take();
                     group.is_downgraded =
@@ -254,7 +262,8 @@ impl GroupShard {
                 }
             }
             GroupRecord::Group { group_id, value: None } => {
-                if self.classic(&group_id).is_some() {
+                if let Some(Group::Classic(group)) = self.groups.get(&*group_id) {
+                    self.replay_log.converting(group.members.keys());
                     self.remove_group(now, &group_id);
                 }
             }
@@ -289,18 +298,21 @@ impl GroupShard {
             let group_id: Arc<str> = Arc::from(group_id);
             self.groups.insert(Arc::clone(&group_id), G::new(group_id).into_group());
         }
+        let group_id = &self.group_key(now, group_id);
         if let Some(group) = self.groups.get_mut(group_id)
             && let group_type = group.type_name()
             && let Some(group) = G::within(group)
         {
             // Records replayed during loading are history: they are not logged and start no timers.
             let is_loaded = self.offsets_expire_at.is_some();
+            let rebalances = &self.rebalances;
+            let log = |members| GroupLog { group_id, group_type, members, time: now.wall, rebalances };
             if is_loaded && let Some(transition) = group.transition(change) {
-                let log = GroupLog { group_id, group_type, members: group.member_count() };
-                self.replay_log.replayed(&self.rebalances, log, transition);
+                self.replay_log.replayed(log(group.member_count()), transition);
             }
             group.apply(change);
             if is_loaded {
+                self.replay_log.applied(log(group.member_count()), || group.state());
                 group.arm(change, now, &self.cluster, &mut self.timers);
             }
         }
@@ -337,6 +349,7 @@ impl GroupShard {
     /// Removes a group. If it has offsets, an offsets-only group remains, as it would after a restart.
     fn remove_group(&mut self, now: Now, group_id: &str) {
         self.groups.remove(group_id);
+        self.replay_log.forget(group_id);
         if self.offsets.has_any(group_id) {
             self.group_key(now, group_id);
         }
@@ -351,6 +364,7 @@ impl Shard for GroupShard {
     fn handle(&mut self, now: Now, ticket: Ticket, request: GroupRequest) -> Vec<GroupEffect> {
         let mut effects = Vec::with_capacity(1);
         self.replay_log.reset();
+        self.offsets.is_being_reset = false;
         self.route(now, ticket, request, &mut effects);
         self.sweep_timers();
         effects
@@ -368,9 +382,13 @@ impl Shard for GroupShard {
             },
             ReplayContent::EndTransaction { is_commit } => {
                 if let Some(producer_id) = producer_id {
+                    self.offsets.is_being_reset = false;
                     self.offsets.end_transaction(producer_id, is_commit);
                 }
             }
+        }
+        for (group_id, jump) in self.offsets.jumps.drain(..).filter(|_| self.offsets_expire_at.is_some()) {
+            self.rebalances.note_jump(&group_id, now.wall, jump);
         }
     }
 

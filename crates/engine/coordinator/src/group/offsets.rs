@@ -14,6 +14,7 @@ use std::sync::Arc;
 use model::{Millis, ProducerId};
 
 pub(super) use super::committed_offset::CommittedOffset;
+use super::rebalances::OffsetJump;
 
 #[derive(Debug, Default)]
 pub(super) struct Offsets {
@@ -23,6 +24,10 @@ pub(super) struct Offsets {
     pending: HashMap<ProducerId, HashMap<Arc<str>, GroupOffsets>>,
     /// The producers that have pending offsets, by group. Has no empty entries.
     open_transactions: HashMap<Arc<str>, HashSet<ProducerId>>,
+    /// Whether the records that are being replayed come from a client outside a group that has had members.
+    pub(super) is_being_reset: bool,
+    /// The offsets that the current record has moved backwards, or has reset. The shard takes them after each record.
+    pub(super) jumps: Vec<(Arc<str>, OffsetJump)>,
 }
 
 /// The offsets of one group: by topic, then sorted by partition. No empty topics.
@@ -41,7 +46,19 @@ impl Offsets {
     }
 
     pub(super) fn put(&mut self, group_id: &Arc<str>, topic: &str, partition: i32, offset: CommittedOffset) {
-        self.by_group.entry(Arc::clone(group_id)).or_default().put(topic, partition, offset);
+        let to = offset.offset;
+        let topic_id = offset.topic_id;
+        let replaced = self.by_group.entry(Arc::clone(group_id)).or_default().put(topic, partition, offset);
+        // The offsets of a recreated topic begin anew, and a negative offset stands for none.
+        if let Some(from) = replaced.filter(|it| it.topic_id == topic_id).map(|it| it.offset)
+            && from.0.min(to.0) >= 0
+            && (to < from || (to > from && self.is_being_reset))
+        {
+            self.jumps.push((
+                Arc::clone(group_id),
+                OffsetJump { topic: topic.into(), partition, from, to, count: 1 },
+            ));
+        }
     }
 
     /// Applies a tombstone, which also removes pending offsets.
@@ -85,14 +102,18 @@ impl GroupOffsets {
         Some(&partitions[idx].1)
     }
 
-    fn put(&mut self, topic: &str, partition: i32, offset: CommittedOffset) {
+    /// Returns the offset that it replaces.
+    fn put(&mut self, topic: &str, partition: i32, offset: CommittedOffset) -> Option<CommittedOffset> {
         if !self.topics.contains_key(topic) {
             self.topics.insert(Arc::from(topic), Vec::with_capacity(1));
         }
-        let Some(partitions) = self.topics.get_mut(topic) else { return };
+        let partitions = self.topics.get_mut(topic)?;
         match partitions.binary_search_by_key(&partition, |(partition, _)| *partition) {
-            Ok(idx) => partitions[idx].1 = offset,
-            Err(idx) => partitions.insert(idx, (partition, offset)),
+            Ok(idx) => Some(std::mem::replace(&mut partitions[idx].1, offset)),
+            Err(idx) => {
+                partitions.insert(idx, (partition, offset));
+                None
+            }
         }
     }
 

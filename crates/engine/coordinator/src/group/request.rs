@@ -293,4 +293,7 @@ pub struct Owner {
     pub client_id: Arc<str>,
     pub client_host: Arc<str>,
     pub partitions: Vec<(Arc<str>, i32)>,
+    pub rebalance_timeout_ms: i32,
+    /// Whether a rebalance waits for the member to rejoin, or to give up partitions.
+    pub is_awaited: bool,
 }

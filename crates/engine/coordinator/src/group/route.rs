@@ -234,6 +234,11 @@ impl GroupShard {
         producer: Option<(ProducerId, ProducerEpoch)>,
         effects: &mut Vec<GroupEffect>,
     ) {
+        // A group that has never had members belongs to a consumer that assigns its partitions itself.
+        let has_had_members =
+            |group: &Group| !matches!(group, Group::Classic(it) if it.protocol_type.is_none());
+        self.offsets.is_being_reset = request.member.generation_or_member_epoch < 0
+            && self.groups.get(&*request.member.group_id).is_some_and(has_had_members);
         let is_valid = match self.groups.get_mut(&*request.member.group_id) {
             Some(Group::Consumer(group)) => {
                 let is_valid = group.hard.validate_commit(request, producer.is_some());

@@ -70,18 +70,19 @@ impl GroupShard {
 
     fn owners(&self, group: &Group) -> Vec<Owner> {
         let image = &self.cluster.image;
-        let owner = |client_id: &str, client_host: &Arc<str>, partitions| Owner {
-            client_id: client_id.into(),
-            client_host: Arc::clone(client_host),
-            partitions,
-        };
         match group {
             Group::Classic(group) => {
-                let members = group.members.values().map(|member| {
+                let members = group.members.iter().map(|(member_id, member)| {
                     let assigned = group
                         .uses_consumer_protocol()
                         .then(|| assigned_partitions(&member.assignment, image));
-                    owner(&member.client_id, &member.client_host, assigned.flatten().unwrap_or_default())
+                    Owner {
+                        client_id: Arc::from(&*member.client_id),
+                        client_host: Arc::clone(&member.client_host),
+                        partitions: assigned.flatten().unwrap_or_default(),
+                        rebalance_timeout_ms: member.rebalance_timeout_ms,
+                        is_awaited: group.awaits(member_id, member),
+                    }
                 });
                 members.collect()
             }
@@ -89,7 +90,13 @@ impl GroupShard {
                 let named = |(id, index, _)| Some((Arc::clone(&image.topic_by_id(id)?.name), index));
                 let members = group.hard.members().map(|(_, member)| {
                     let partitions = member.current.assigned.iter().filter_map(named).collect();
-                    owner(&member.info.client_id, &member.info.client_host, partitions)
+                    Owner {
+                        client_id: Arc::clone(&member.info.client_id),
+                        client_host: Arc::clone(&member.info.client_host),
+                        partitions,
+                        rebalance_timeout_ms: member.info.rebalance_timeout_ms,
+                        is_awaited: member.current.revoking.iter().next().is_some(),
+                    }
                 });
                 members.collect()
             }
@@ -106,7 +113,13 @@ impl GroupShard {
                         let (topics, index) = (sources.get(&*task.subtopology), task.partition);
                         topics.into_iter().flat_map(move |topics| topics.partitions(index))
                     });
-                    owner(&member.info.client_id, &member.info.client_host, partitions.collect())
+                    Owner {
+                        client_id: Arc::clone(&member.info.client_id),
+                        client_host: Arc::clone(&member.info.client_host),
+                        partitions: partitions.collect(),
+                        rebalance_timeout_ms: member.info.rebalance_timeout_ms,
+                        is_awaited: !member.current.revoking.active.is_empty(),
+                    }
                 });
                 members.collect()
             }

@@ -2,12 +2,14 @@
 
 use clap::Args;
 use client::admin::groups::{self, GroupDescription, GroupKind, GroupMember};
+use diagnosis::timeline::Timeline;
+use health::evidence::event_row;
 use serde_json::{Value, json};
 
 use super::offsets::{self, Offsets};
 use crate::common::{Common, Session};
 use crate::ui::{Column, Failure, Outcome, Output, col, escape, table, wide};
-use crate::words::count;
+use crate::words::{count, span};
 
 #[derive(Args, Debug)]
 pub(crate) struct DescribeArgs {
@@ -18,6 +20,9 @@ pub(crate) struct DescribeArgs {
 }
 
 const PARTITIONS_SHOWN: usize = 4;
+/// The latest events that the table shows, unless it is wide.
+const EVENTS_SHOWN: usize = 10;
+const EVENTS: &[Column] = &[col("AGO", "ago"), col("EVENT", "text")];
 const GROUPS: &[Column] = &[col("GROUP", "group"), col("LAG", "lag")];
 const MEMBERS: &[Column] = &[
     col("CLIENT", "client"),
@@ -60,7 +65,8 @@ pub(super) async fn run(session: &Session, args: &DescribeArgs) -> Result<Outcom
         let tables =
             [(MEMBERS, &shown), (OFFSETS, &offsets.rows)].into_iter().filter(|(_, rows)| !rows.is_empty());
         let is_wide = session.common.output == Output::Wide;
-        let tables: Vec<String> = tables.map(|(columns, rows)| table(columns, rows, is_wide)).collect();
+        let mut tables: Vec<String> = tables.map(|(columns, rows)| table(columns, rows, is_wide)).collect();
+        tables.extend(offsets.timeline.as_ref().and_then(|it| timeline(it, is_wide)));
         texts.push(format!("{}\n{}", heading(group, &offsets), tables.join("\n")));
         items.push(item(group, &members, &offsets));
     }
@@ -82,6 +88,26 @@ fn heading(group: &GroupDescription, offsets: &Offsets) -> String {
     text
 }
 
+/// Returns `None` if there is no event.
+fn timeline(Timeline { since_ms, events }: &Timeline, is_wide: bool) -> Option<String> {
+    let ago = |time_ms: i64| span((client::now_ms() - time_ms).max(0).unsigned_abs() / 1_000);
+    let omitted = if is_wide { 0 } else { events.len().saturating_sub(EVENTS_SHOWN) };
+    let row = |event| {
+        let mut row = event_row(event);
+        row["ago"] = ago(event.time_ms).into();
+        row
+    };
+    let rows: Vec<Value> = events[omitted..].iter().map(row).collect();
+    let more = if omitted > 0 { format!("; -o wide shows {omitted} earlier events") } else { String::new() };
+    (!rows.is_empty()).then(|| {
+        format!(
+            "{}The timeline is complete for the last {}{more}.\n",
+            table(EVENTS, &rows, is_wide),
+            ago(*since_ms)
+        )
+    })
+}
+
 fn item(group: &GroupDescription, members: &[Value], offsets: &Offsets) -> Value {
     json!({
         "group": group.group,
@@ -94,6 +120,8 @@ fn item(group: &GroupDescription, members: &[Value], offsets: &Offsets) -> Value
         "members": members,
         "lag": offsets.lag,
         "offsets": offsets.rows,
+        "timeline": offsets.timeline.as_ref().map(|it| it.events.iter().map(event_row).collect::<Value>()),
+        "timeline_since_ms": offsets.timeline.as_ref().map(|it| it.since_ms),
     })
 }
 

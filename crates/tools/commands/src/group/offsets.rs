@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use client::admin::groups::{self, GroupDescription, GroupMember, GroupOffset};
 use client::lag::{LogRanges, log_ranges};
+use diagnosis::timeline::Timeline;
 use health::evidence::{Brokers, States, add_progress, urgency};
 use model::ErrorCode;
 use serde_json::{Value, json};
@@ -21,6 +22,8 @@ pub(super) struct Offsets {
     /// The lag in all partitions with a committed offset. `None` if one of them is unknown, or if records wait in
     /// partitions of which none has a commit.
     pub(super) lag: Option<i64>,
+    /// `None` unless the coordinator keeps one.
+    pub(super) timeline: Option<Timeline>,
 }
 
 /// The committed offset and the owner of each partition.
@@ -70,7 +73,7 @@ fn positions<'a>(group: &'a GroupDescription, committed: &'a [GroupOffset]) -> P
 }
 
 fn offsets(group: &str, positions: &Positions<'_>, logs: &LogRanges<'_>, states: &States) -> Offsets {
-    let mut offsets = Offsets { rows: Vec::new(), lag: Some(0) };
+    let mut offsets = Offsets { rows: Vec::new(), lag: Some(0), timeline: states.timeline(group).cloned() };
     let mut sorted: Vec<_> = positions.iter().collect();
     sorted.sort_by_cached_key(|((topic, partition), _)| urgency(states.get(group, topic, *partition)));
     let mut has_records = false;

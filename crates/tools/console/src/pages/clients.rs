@@ -1,7 +1,9 @@
 //! The recent clients of the cluster, or of one topic.
 
+use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 
+use diagnosis::clients::Client;
 use health::evidence::{Brokers, client_row};
 use serde_json::{Value, json};
 
@@ -19,8 +21,17 @@ pub(crate) async fn page(user: &User, topic: Option<&str>) -> Result<Page, Failu
     let ids: Vec<_> =
         cluster.metadata(client::Topics::None).await?.brokers.iter().map(|broker| broker.id).collect();
     let read = async move {
-        let reports =
-            Brokers { cluster: &cluster, ids: &ids, timeout: BROKER_TIMEOUT }.clients(topic.as_deref()).await;
+        let brokers = Brokers { cluster: &cluster, ids: &ids, timeout: BROKER_TIMEOUT };
+        let (reports, groups) = tokio::join!(brokers.clients(topic.as_deref()), brokers.groups(&[]));
+        let mut groups_of_clients = HashMap::<_, BTreeSet<&str>>::new();
+        for group in &groups.groups {
+            for member in &group.members {
+                groups_of_clients
+                    .entry((&*member.client_id, &*member.address))
+                    .or_default()
+                    .insert(&group.id);
+            }
+        }
         let mut missing = Missing::default();
         for id in ids.iter().filter(|id| reports.of_brokers.iter().all(|(known, _)| known != *id)) {
             match reports.errors.iter().find(|(failed, _)| failed == id) {
@@ -32,7 +43,18 @@ pub(crate) async fn page(user: &User, topic: Option<&str>) -> Result<Page, Failu
         for client in clients.iter_mut().filter(|_| topic.is_some()) {
             client.traffic = client.topics.first().map(|it| it.traffic).unwrap_or_default();
         }
-        let rows: Value = clients.iter().take(CLIENTS_MAX).map(client_row).collect();
+        let row = |client: &Client| {
+            let mut row = client_row(client);
+            let address = client.identity.address.to_string();
+            row["groups"] = groups_of_clients
+                .get(&(&*client.identity.client_id, &*address))
+                .into_iter()
+                .flatten()
+                .copied()
+                .collect();
+            row
+        };
+        let rows: Value = clients.iter().take(CLIENTS_MAX).map(row).collect();
         (json!({ "clients": rows, "total": clients.len() }), missing)
     };
     let (body, missing) = compute::drive(Box::pin(read)).await?;

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use client::admin::groups::decode_assignment;
-use health::evidence::add_progress;
+use health::evidence::{add_progress, event_row};
 use protocol::Str;
 use protocol::messages::consumer_group_describe::{self as consumer, ConsumerGroupDescribeRequest};
 use protocol::messages::describe_groups::{DescribeGroupsRequest, DescribedGroupMember};
@@ -17,9 +17,10 @@ use serde_json::{Value, json};
 use super::share_groups;
 use crate::answer::{Failure, Page, refused};
 use crate::ask::each;
-use crate::lag::{Group, Position, SHARE, groups, positions};
+use crate::finding::{level, to_json};
+use crate::lag::{Batches, Group, Position, SHARE, groups};
 use crate::missing::Missing;
-use crate::recorded::lag_curves;
+use crate::recorded::{lag_curve, lag_history};
 use crate::topology::Topology;
 use crate::user::User;
 
@@ -27,9 +28,9 @@ pub(crate) async fn page(user: &Arc<User>) -> Result<Page, Failure> {
     let mut missing = Missing::default();
     let topology = Topology::of_all(user).await?;
     let listed = groups(user, &topology.brokers, &mut missing).await;
-    let groups = positions(user, &topology, listed, &mut missing).await;
-    let history = lag_curves(user, &topology.brokers, &groups, None, &missing).await;
-    let row = |group: &Group| {
+    let mut history = lag_history(user, &topology.brokers, None, &missing).await;
+    let since_ms = history.since_ms;
+    let mut row = |group: &Group| {
         let mut shown = summary(group, user.now());
         let topics: BTreeMap<&str, ()> = group
             .positions
@@ -39,22 +40,39 @@ pub(crate) async fn page(user: &Arc<User>) -> Result<Page, Failure> {
             .map(|topic| (topic, ()))
             .collect();
         shown["topics"] = topics.into_keys().collect();
-        shown["curve"] = json!(history.curves.get(&group.id));
+        let mut curve = lag_curve(&mut history, group, user.now());
+        curve.downsample();
+        shown["curve"] = json!(curve);
+        shown["findings"] = group
+            .findings
+            .iter()
+            .map(|it| json!({ "check": it.check, "level": level(it.severity) }))
+            .collect();
         shown
     };
-    let body = json!({ "groups": groups.iter().map(row).collect::<Value>(), "since": history.since_ms });
+    let mut rows = Vec::new();
+    let mut batches = Batches::new(user, &topology, listed, &missing).await;
+    while let Some(groups) = batches.next(&mut missing).await {
+        rows.extend(groups.iter().map(&mut row));
+    }
+    let mut body = json!({ "since": since_ms });
+    body["groups"] = rows.into();
     Ok(Page::new(body, user.ottla_command("group lag"), missing))
 }
 
 pub(crate) async fn group(user: &Arc<User>, id: &str) -> Result<Page, Failure> {
     let mut missing = Missing::default();
     let (group, topology) = find(user, id, &mut missing).await?;
-    let history = lag_curves(user, &topology.brokers, std::slice::from_ref(&group), Some(id), &missing).await;
+    let mut history = lag_history(user, &topology.brokers, Some(id), &missing).await;
     let now = user.now();
     let mut body = summary(&group, now);
     body["members"] = members(user, &group, &mut missing).await?;
     body["positions"] = group.positions.iter().map(|position| position_json(&group, position, now)).collect();
-    body["curve"] = json!(history.curves.get(id));
+    body["curve"] = json!(lag_curve(&mut history, &group, now));
+    body["findings"] = group.findings.iter().map(to_json).collect();
+    body["timeline"] =
+        json!(group.timeline.as_ref().map(|it| it.events.iter().map(event_row).collect::<Value>()));
+    body["timeline_since"] = json!(group.timeline.as_ref().map(|it| it.since_ms));
     body["since"] = history.since_ms.into();
     let verb = if group.kind == SHARE { "share describe" } else { "group describe" };
     Ok(Page::new(body, user.ottla_command(verb).argument(id), missing))
@@ -65,7 +83,8 @@ pub(crate) async fn find(user: &User, id: &str, missing: &mut Missing) -> Result
     let topology = Topology::of_all(user).await?;
     let mut listed = groups(user, &topology.brokers, missing).await;
     listed.retain(|group| group.id == id);
-    let found = positions(user, &topology, listed, missing).await.pop();
+    let found =
+        Batches::new(user, &topology, listed, missing).await.next(missing).await.and_then(|mut it| it.pop());
     let group = found.ok_or_else(|| {
         let (status, message) = match missing.is_empty() {
             true => (404, "there is no such group with committed offsets".to_owned()),
@@ -98,6 +117,7 @@ pub(crate) fn position_json(group: &Group, position: &Position, now: i64) -> Val
         "topic": position.topic,
         "partition": position.partition,
         "committed": position.committed,
+        "next": position.oldest(),
         "end": position.end,
         "lag": position.lag(),
         "behind_ms": position.behind_ms(now),

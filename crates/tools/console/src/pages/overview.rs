@@ -11,7 +11,8 @@ use serde_json::{Value, json};
 use super::log_dirs::{LogDir, log_dirs, sizes};
 use crate::answer::{Failure, Page};
 use crate::ask::BROKER_TIMEOUT;
-use crate::lag::{Listed, committed, groups};
+use crate::finding::{level, to_json};
+use crate::lag::{GROUPS_AT_ONCE, Listed, committed, groups};
 use crate::lag_ranking::{FAR_BEHIND_MINUTES, Ranking};
 use crate::missing::Missing;
 use crate::topology::Topology;
@@ -36,7 +37,7 @@ pub(crate) async fn page(user: &User) -> Result<Page, Failure> {
     let topology = Topology::new(metadata.clone());
     let listed = groups(user, &alive, &mut missing).await;
     if findings.iter().any(|finding| finding.check == checks::PARTITIONS_OFFLINE.name) {
-        findings.extend(blocked_groups(user, &snapshot, &topology, listed.clone(), &mut missing).await);
+        findings.extend(blocked_groups(user, &snapshot, &topology, &listed, &mut missing).await);
     }
     let mut ranking = Box::pin(Ranking::measure(user, &topology, listed, &mut missing)).await;
     let (cluster, shared) = (Arc::clone(&user.cluster), Arc::clone(&snapshot));
@@ -47,9 +48,10 @@ pub(crate) async fn page(user: &User) -> Result<Page, Failure> {
         .await?;
     findings.extend(lag_findings(&ranking, &diagnosis));
     for group in &mut ranking.lagging {
+        let is_about_it = |it: &&Finding| it.subject.strip_prefix("group ") == Some(&group.id);
         let has_finding =
-            diagnosis.findings.iter().any(|it| it.subject.strip_prefix("group ") == Some(&group.id));
-        group.is_healthy = diagnosis.groups.contains(&group.id) && !has_finding;
+            diagnosis.findings.iter().filter(is_about_it).any(|it| it.severity < Severity::Note);
+        group.is_healthy = diagnosis.coordinators.contains(&group.coordinator) && !has_finding;
     }
     findings.extend(diagnosis.findings);
     findings.sort_by_key(|finding| finding.severity);
@@ -62,7 +64,7 @@ pub(crate) async fn page(user: &User) -> Result<Page, Failure> {
     let body = json!({
         "sentence": sentence,
         "is_restricted": is_restricted,
-        "is_well": findings.is_empty() && missing.is_empty(),
+        "is_well": findings.iter().all(|it| it.severity == Severity::Note) && missing.is_empty(),
         "findings": findings.iter().map(to_json).collect::<Value>(),
         "problems": health::by_cause(&snapshot, &findings).iter().map(problem_json).collect::<Value>(),
         "cluster_id": metadata.cluster_id.as_deref().unwrap_or_default(),
@@ -86,20 +88,25 @@ async fn blocked_groups(
     user: &User,
     snapshot: &Snapshot,
     topology: &Topology,
-    listed: Vec<Listed>,
+    listed: &[Listed],
     missing: &mut Missing,
 ) -> Option<Finding> {
-    let groups = committed(user, topology, listed, missing).await;
-    let offsets = groups.iter().flat_map(|group| {
-        group.positions.iter().map(|position| (&*group.id, &*position.topic, position.partition))
-    });
-    health::blocked_groups(snapshot, offsets)
+    let offline = health::leaderless(snapshot);
+    let mut blocked = Vec::new();
+    for batch in listed.chunks(GROUPS_AT_ONCE) {
+        let mut groups = committed(user, topology, batch.to_vec(), missing).await;
+        groups.retain(|group| group.positions.iter().any(|it| offline.contains(&(&*it.topic, it.partition))));
+        blocked.extend(groups.into_iter().map(|group| group.id));
+    }
+    health::blocked_groups(blocked.iter().map(String::as_str))
 }
 
 /// Reports the groups that are far behind and whose history is unknown: in one finding for those with members, and one for those without.
 fn lag_findings(ranking: &Ranking, diagnosis: &health::Diagnosis) -> Vec<Finding> {
-    let far_behind =
-        ranking.lagging.iter().filter(|group| group.is_far_behind && !diagnosis.groups.contains(&group.id));
+    let far_behind = ranking
+        .lagging
+        .iter()
+        .filter(|group| group.is_far_behind && !diagnosis.coordinators.contains(&group.coordinator));
     let (empty, active): (Vec<_>, Vec<_>) = far_behind.partition(|group| group.state == "Empty");
     let at_least = if ranking.is_partial() { "at least " } else { "" };
     let mut findings = Vec::new();
@@ -112,7 +119,7 @@ fn lag_findings(ranking: &Ranking, diagnosis: &health::Diagnosis) -> Vec<Finding
             count => format!("Group {} and {at_least}{} are", first.id, plural(count, "other")),
         };
         let message = format!("{subject} over {FAR_BEHIND_MINUTES} minutes behind{suffix}");
-        findings.push(check.finding("groups", message).without_last_resort().with("GROUP", &first.id));
+        findings.push(check.finding("groups", message).with("GROUP", &first.id));
     }
     findings
 }
@@ -132,29 +139,12 @@ fn summary(findings: &[Finding], ranking: &Ranking, is_complete: bool) -> &'stat
     }
 }
 
-fn level(severity: Severity) -> &'static str {
-    if severity == Severity::Critical { "bad" } else { "warning" }
-}
-
 fn problem_json(problem: &Problem) -> Value {
     json!({
         "level": level(problem.severity()),
         "causes": problem.causes.iter().map(to_json).collect::<Value>(),
         "consequences": problem.consequences.iter().map(to_json).collect::<Value>(),
     })
-}
-
-fn to_json(finding: &Finding) -> Value {
-    let level = level(finding.severity);
-    let page = match finding.area {
-        Area::Controllers => "/quorum",
-        Area::Brokers | Area::Load => "/brokers",
-        Area::Partitions => "/topics",
-        Area::Disks => "/log-dirs",
-        Area::Clients if finding.subject.starts_with("group") => "/groups",
-        Area::Clients => "/clients",
-    };
-    json!({ "check": finding.check, "level": level, "what": finding.message, "remedy": finding.remedy, "page": page })
 }
 
 /// Returns those of `topics` that use the most disk space, summed over all replicas.
@@ -191,7 +181,7 @@ mod tests {
 
     #[test]
     fn lag_alone_is_a_warning_only_for_groups_without_history() {
-        let lagging = vec![
+        let mut lagging = vec![
             LaggingGroup::example("diagnosed", "Stable", true),
             LaggingGroup::example("slow", "Stable", true),
             LaggingGroup::example("late", "Stable", true),
@@ -199,7 +189,8 @@ mod tests {
             LaggingGroup::example("current", "Stable", false),
         ];
         let mut diagnosis = health::Diagnosis::default();
-        diagnosis.groups.insert("diagnosed".to_owned());
+        lagging[0].coordinator = BrokerId(2);
+        diagnosis.coordinators.insert(BrokerId(2));
         let findings = lag_findings(&Ranking { groups: 5, measured: 5, lagging }, &diagnosis);
         let found: Vec<_> = findings.iter().map(|it| (&*it.check, &*it.message)).collect();
         assert_eq!(

@@ -11,18 +11,25 @@ use super::configs::{Resource, cleanup_policies, configs};
 use super::groups::position_json;
 use super::log_dirs::{LogDir, log_dirs, sizes};
 use crate::answer::{Failure, Page};
-use crate::lag::{Group, groups, max_behind_ms, positions, total_lag};
+use crate::lag::{Batches, Group, groups, max_behind_ms, total_lag};
 use crate::missing::Missing;
 use crate::offsets::{EARLIEST, LATEST, PartitionKey, find};
 use crate::topology::{Partition, Topic, Topology};
 use crate::user::User;
+
+/// The offsets that a topic's page of groups shows.
+const POSITIONS_MAX: usize = 10_000;
 
 pub(crate) async fn page(user: &Arc<User>) -> Result<Page, Failure> {
     let mut missing = Missing::ignoring_denials();
     let topology = Topology::of_all(user).await?;
     let dirs = log_dirs(user, &topology.brokers, &mut missing).await;
     let listed = groups(user, &topology.brokers, &mut missing).await;
-    let groups = positions(user, &topology, listed, &mut missing).await;
+    let mut readers = BTreeMap::<String, Vec<Value>>::new();
+    let mut batches = Batches::new(user, &topology, listed, &missing).await;
+    while let Some(groups) = batches.next(&mut missing).await {
+        add_readers(&mut readers, &groups, user.now());
+    }
     let keys = topology
         .topics
         .iter()
@@ -32,7 +39,6 @@ pub(crate) async fn page(user: &Arc<User>) -> Result<Page, Failure> {
     let ends = find(user, &topology, keys, LATEST, &mut missing).await;
     let policies = cleanup_policies(user, &topology, &mut missing).await;
     let (bytes, sizes) = (bytes_by_topic(&dirs), sizes(&dirs));
-    let readers = readers(&groups, user.now());
     let row = |(name, topic): (&String, &Topic)| {
         let mut shown = summary(topic);
         shown["name"] = name.as_str().into();
@@ -40,7 +46,7 @@ pub(crate) async fn page(user: &Arc<User>) -> Result<Page, Failure> {
         shown["leader_bytes"] = leader_bytes(name, topic, &sizes).into();
         shown["cleanup_policy"] = policies.get(name).cloned().into();
         shown["records"] = records(name, topic, &starts, &ends).into();
-        shown["readers"] = readers.get(&**name).cloned().unwrap_or_else(|| json!([]));
+        shown["readers"] = readers.remove(name).unwrap_or_default().into();
         shown
     };
     let body = json!({ "topics": topology.topics.iter().map(row).collect::<Value>() });
@@ -97,19 +103,36 @@ pub(crate) async fn topic_groups(user: &User, name: &str) -> Result<Page, Failur
     let mut missing = Missing::default();
     let topology = Topology::of(user, name).await?;
     let listed = groups(user, &topology.brokers, &mut missing).await;
-    let groups = positions(user, &topology, listed, &mut missing).await;
-    let now = user.now();
-    let reading = groups.iter().filter_map(|group| {
-        let own: Vec<Value> = group
-            .positions
-            .iter()
-            .filter(|position| position.topic == name)
-            .map(|position| position_json(group, position, now))
-            .collect();
-        (!own.is_empty()).then(|| json!({ "group": group.id, "state": group.state, "positions": own }))
-    });
-    let body = json!({ "name": name, "groups": reading.collect::<Value>() });
+    let mut shown: Vec<Group> = Vec::new();
+    let mut total = 0;
+    let mut batches = Batches::new(user, &topology, listed, &missing).await;
+    while let Some(mut groups) = batches.next(&mut missing).await {
+        groups.iter_mut().for_each(|group| group.positions.retain(|position| position.topic == name));
+        groups.retain(|group| !group.positions.is_empty());
+        total += groups.len();
+        shown.extend(groups);
+        keep_worst(&mut shown);
+    }
+    shown.sort_by(|a, b| a.id.cmp(&b.id));
+    let row = |group: &Group| {
+        let positions: Value =
+            group.positions.iter().map(|it| position_json(group, it, user.now())).collect();
+        json!({ "group": group.id, "state": group.state, "positions": positions })
+    };
+    let body = json!({ "name": name, "groups": shown.iter().map(row).collect::<Value>(), "total": total });
     Ok(Page::new(body, user.ottla_command("group lag").with("--partitions").option("--topic", name), missing))
+}
+
+/// Keeps the groups with findings, then those with members, then those with the most lag, up to [`POSITIONS_MAX`] in all.
+fn keep_worst(groups: &mut Vec<Group>) {
+    groups
+        .sort_by_cached_key(|it| (it.findings.is_empty(), it.state == "Empty", std::cmp::Reverse(it.lag())));
+    let mut positions = 0;
+    groups.retain(|group| {
+        let fits = positions < POSITIONS_MAX;
+        positions += group.positions.len();
+        fits
+    });
 }
 
 pub(crate) async fn topic_configs(user: &User, name: &str) -> Result<Page, Failure> {
@@ -167,23 +190,18 @@ fn bytes_by_topic(dirs: &[LogDir]) -> BTreeMap<&str, i64> {
     bytes
 }
 
-/// Returns the groups that have offsets for each topic, largest lag first.
-fn readers(groups: &[Group], now: i64) -> BTreeMap<&str, Value> {
-    let mut by_topic: BTreeMap<&str, Vec<_>> = BTreeMap::new();
+/// Adds a row for each group to the topics in which it has offsets, and keeps the largest lag first.
+fn add_readers(by_topic: &mut BTreeMap<String, Vec<Value>>, groups: &[Group], now: i64) {
     for group in groups {
         // Positions are sorted by topic.
         for own in group.positions.chunk_by(|a, b| a.topic == b.topic) {
-            let lag = total_lag(own.iter());
-            let mut row = json!({ "group": group.id, "lag": lag, "behind_ms": max_behind_ms(own, now) });
+            let mut row = json!({ "group": group.id, "lag": total_lag(own.iter()), "behind_ms": max_behind_ms(own, now) });
             health::evidence::add_progress(&mut row, own.iter().filter_map(|it| group.state_of(it)));
-            by_topic.entry(&own[0].topic).or_default().push((lag, &*group.id, row));
+            let rows = by_topic.entry(own[0].topic.clone()).or_default();
+            let lag = |row: &Value| row["lag"].as_i64().unwrap_or(0);
+            rows.insert(rows.partition_point(|it| lag(it) >= lag(&row)), row);
         }
     }
-    let sorted = by_topic.into_iter().map(|(topic, mut readers)| {
-        readers.sort_by_key(|(lag, id, _)| (-lag.unwrap_or_default(), *id));
-        (topic, readers.into_iter().map(|(.., row)| row).collect())
-    });
-    sorted.collect()
 }
 
 #[cfg(test)]
@@ -207,9 +225,11 @@ mod tests {
             group("stranger", vec![position("other", 0)]),
         ];
         let expected = json!([
-            { "group": "slow", "lag": 8, "behind_ms": 500, "progress": null, "lost": null },
-            { "group": "quick", "lag": 0, "behind_ms": 0, "progress": null, "lost": null },
+            { "group": "slow", "lag": 8, "behind_ms": 500, "progress": null, "lost": null, "needs_attention": null },
+            { "group": "quick", "lag": 0, "behind_ms": 0, "progress": null, "lost": null, "needs_attention": null },
         ]);
-        assert_eq!(readers(&groups, 1000)["orders"], expected);
+        let mut readers = BTreeMap::new();
+        add_readers(&mut readers, &groups, 1000);
+        assert_eq!(json!(readers["orders"]), expected);
     }
 }

@@ -4,6 +4,7 @@ import { Failure, get, post } from '/assets/api.js';
 import { el, text } from '/assets/dom.js';
 import { clock } from '/assets/format.js';
 import { field, gaps, notice, terminal } from '/assets/parts.js';
+import { retentionLine } from '/assets/retention.js';
 import { moves } from '/assets/changes/moves.js';
 import { manage } from '/assets/changes/topic.js';
 import { deletedTopics } from '/assets/changes/undelete.js';
@@ -96,12 +97,18 @@ async function show() {
     main.replaceChildren(el('h1', null, 'Not found'), notice('warning', 'There is no such page.'));
     return;
   }
-  route = { ...match, query: new URLSearchParams(location.search), keep: {}, leave: null, go, reload: () => refresh(visit, true) };
+  route = { ...match, query: new URLSearchParams(location.search), keep: {}, leave: null, go, reload };
   const title = match.page.title(route);
   document.title = `${title} · Ottla`;
   main.replaceChildren(el('h1', null, text(title)), el('p', { class: 'quiet', role: 'status' }, 'Loading…'));
   await refresh(visitId, true);
   if (visitId === visit) main.focus({ preventScroll: true });
+}
+
+/** Draws the page again after a change, which may concern its header too. */
+function reload() {
+  delete route.keep.retention;
+  return refresh(visit, true);
 }
 
 async function refresh(visitId, isFirst) {
@@ -136,7 +143,9 @@ function refreshWhenVisible(visitId) {
 }
 
 function head() {
-  return [el('h1', null, text(route.page.title(route))), route.page.tabs?.(route)].filter(Boolean);
+  const isTopic = route.parts[0] === 'topics' && route.parts.length > 1;
+  const retention = isTopic && (route.keep.retention ??= retentionLine(route.parts[1]));
+  return [el('h1', null, text(route.page.title(route))), retention, route.page.tabs?.(route)].filter(Boolean);
 }
 
 function draw(data, path) {

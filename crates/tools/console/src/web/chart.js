@@ -10,15 +10,16 @@ const GAP_MS = 3 * 60000;
 /** Tops of the time axis whose halves are round, in seconds. */
 const ROUND_SECONDS = [2, 10, 30, 60, 120, 600, 1200, 1800, 3600, 7200, 14400, 21600, 43200, 86400];
 
-/** Returns a sparkline for a table cell. @param {LagPoint[]} points */
+/** Returns a sparkline for a table cell, with its scale. @param {LagPoint[]} points */
 export function spark(points) {
   if (points.length < 2) return el('span', { class: 'quiet' }, '–');
   const peak = Math.max(...points.map((point) => point[1]));
   const description = `Last day: now ${count(points.at(-1)[1])}, peak ${count(peak)}`;
   const [first, last] = [points[0][0], points.at(-1)[0]];
   const corners = points.map(([time, records]) => `${((time - first) / (last - first) * 100).toFixed(1)} ${(96 - records / (peak || 1) * 92).toFixed(1)}`);
-  return svg('svg', { class: 'chart spark', viewBox: '0 0 100 100', preserveAspectRatio: 'none', role: 'img', 'aria-label': description },
+  const line = svg('svg', { class: 'chart spark', viewBox: '0 0 100 100', preserveAspectRatio: 'none', role: 'img', 'aria-label': description },
     svg('title', null, description), svg('path', { d: `M${corners.join('L')}` }));
+  return el('span', { class: 'scaled' }, line, el('small', null, `0 to ${count(peak)}`, el('br'), `over ${duration(last - first)}`));
 }
 
 /**

@@ -1,24 +1,35 @@
 //! The input of the rules, and the wording that they share.
 
 use std::collections::{BTreeSet, HashMap, HashSet};
-use std::fmt::Display;
 
 use client::text::{count, span};
-use diagnosis::clients::{Client, Identity};
+use diagnosis::clients::Client;
 use diagnosis::progress::Group;
 use diagnosis::resources::Resources;
 use model::BrokerId;
 
-/// A producer id and its transactional id, by topic and partition.
-pub(super) type Transactions = HashMap<(String, i32), (i64, Option<String>)>;
+/// The oldest open transaction of each partition in which a group is blocked, by topic and partition.
+pub(super) type Transactions = HashMap<(String, i32), Transaction>;
+
+#[derive(Clone, Debug, Default)]
+pub(super) struct Transaction {
+    pub(super) producer_id: i64,
+    /// `None` unless a coordinator has yet to finish it.
+    pub(super) id: Option<String>,
+    /// The time until its timeout, if it is ongoing.
+    pub(super) timeout_in_ms: Option<i64>,
+}
 
 #[derive(Debug, Default)]
 pub(super) struct Facts {
     /// Summed over the brokers.
     pub(super) clients: Vec<Client>,
     pub(super) clients_of_brokers: Vec<(BrokerId, Vec<Client>)>,
+    /// Whether every broker of the cluster has reported its clients.
+    pub(super) has_all_clients: bool,
     pub(super) groups: Vec<Group>,
-    /// The transactions that block groups.
+    /// The topics that any group reads.
+    pub(super) read_topics: HashSet<String>,
     pub(super) transactions: Transactions,
     pub(super) resources: Vec<(BrokerId, Resources)>,
     pub(super) topics: BTreeSet<String>,
@@ -26,19 +37,6 @@ pub(super) struct Facts {
     pub(super) brokers_of_topics: HashMap<String, HashSet<BrokerId>>,
     /// In Unix seconds.
     pub(super) time_s: i64,
-}
-
-/// Returns the words that follow "client": `uploader (10.0.4.2)`, or `at 10.0.4.2` for one without an id.
-pub(super) fn named(client_id: &str, address: &dyn Display) -> String {
-    if client_id.is_empty() { format!("at {address}") } else { format!("{client_id} ({address})") }
-}
-
-/// Like [`named`], with the user if there is one.
-pub(super) fn name(Identity { address, client_id, user }: &Identity) -> String {
-    match &**user {
-        "" | "ANONYMOUS" => named(client_id, address),
-        user => format!("{} of user {user}", named(client_id, address)),
-    }
 }
 
 pub(super) fn counted(number: u64, one: &str, many: &str) -> String {

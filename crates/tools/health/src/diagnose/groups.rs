@@ -1,15 +1,23 @@
-//! Findings about groups: one for each problem state that a group has, about its worst partition in that state.
+//! Findings about groups: one for each state and cause that a group has, about its worst partition with them.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use client::text::{plural, span};
 use diagnosis::clients::{Client, Reason};
-use diagnosis::progress::{ABANDONED_MS, FAR_BEHIND_MS, Group, Member, PATIENCE_MS, Partition, State};
+use diagnosis::progress::{ExpectedDelay, FAR_BEHIND_MS, Group, Member, Partition, State};
+use diagnosis::timeline::{Direction, Kind};
 use model::shell;
 
-use super::facts::{Facts, counted, name, named, span_ms};
+use super::facts::{Facts, counted, span_ms};
+use super::{standstill, transactions};
+use crate::evidence::describe;
+use crate::naming::{name, named};
 use crate::{Check, Finding, Severity, checks};
 
+/// The group setting for a consumer that is slow on purpose.
+const EXPECTED_DELAY: &str = "ottla.group.expected.delay.ms";
+/// This many rewinds in ten minutes are no single reset.
+const REWINDS_MIN: usize = 3;
 /// A partition is hot if it receives this many times the average of the topic's others.
 const HOT_FACTOR: f64 = 3.0;
 
@@ -17,6 +25,7 @@ const HOT_FACTOR: f64 = 3.0;
 type Clients<'a> = HashMap<(&'a str, String), Vec<&'a Client>>;
 
 pub(super) fn evaluate(facts: &Facts) -> Vec<Finding> {
+    let groups = || facts.groups.iter().filter(|group| group.expected_delay != ExpectedDelay::Muted);
     let mut clients = Clients::new();
     for client in &facts.clients {
         clients
@@ -26,7 +35,7 @@ pub(super) fn evaluate(facts: &Facts) -> Vec<Finding> {
     }
     // A client's fetches say nothing about one group if it is in several groups that read the topic.
     let mut readers = BTreeMap::<_, Option<&str>>::new();
-    for group in &facts.groups {
+    for group in groups() {
         for client in
             group.members.iter().filter_map(|it| clients.get(&(&*it.client_id, it.address.clone()))).flatten()
         {
@@ -43,8 +52,7 @@ pub(super) fn evaluate(facts: &Facts) -> Vec<Finding> {
             }
         }
     }
-    let mut findings: Vec<Finding> =
-        facts.groups.iter().flat_map(|group| Rules { facts, clients: &clients, group }.evaluate()).collect();
+    let mut findings: Vec<Finding> = groups().flat_map(|group| Rules { facts, group }.evaluate()).collect();
     // A loss between two of the coordinator's samples shows only in the fetch that met it.
     for client in &facts.clients {
         for trouble in client.troubles.iter().filter(|it| it.reason == Reason::RecordsSkipped) {
@@ -70,24 +78,31 @@ pub(super) fn evaluate(facts: &Facts) -> Vec<Finding> {
 
 struct Rules<'a> {
     facts: &'a Facts,
-    clients: &'a Clients<'a>,
     group: &'a Group,
 }
 
 impl<'a> Rules<'a> {
     fn evaluate(&self) -> Vec<Finding> {
-        let mut findings = Vec::from_iter(self.lost());
-        for same in self.group.partitions.chunk_by(|a, b| a.state == b.state) {
-            let (worst, place) = (&same[0], place(&same[0], same.len()));
-            findings.extend(match worst.state {
-                State::Stuck => Some(self.stuck(worst, &place)),
-                State::Blocked => Some(self.blocked(worst, &place)),
-                State::Expiring => Some(self.expiring(worst, &place)),
-                State::Stopped => Some(self.stopped(same)),
-                State::Behind => Some(self.behind(worst, &place)),
-                State::Uncommitted => same.iter().find_map(|partition| self.never_started(partition)),
-                _ => None,
-            });
+        let mut findings: Vec<_> = [self.lost(), self.long_rebalance(), self.past_end(), self.rewinds()]
+            .into_iter()
+            .flatten()
+            .collect();
+        let kind = |it: &Partition| (it.state, it.is_note, it.cause);
+        for same in self.group.partitions.chunk_by(|a, b| kind(a) == kind(b)) {
+            let worst = &same[0];
+            let finding = match worst.state {
+                State::Stuck | State::Waiting => self.standstill(same),
+                State::Uncommitted if worst.cause.is_some() => self.standstill(same),
+                State::Blocked => {
+                    findings.push(self.blocked(same));
+                    continue;
+                }
+                State::Expiring => self.expiring(same),
+                State::Stopped => self.stopped(same),
+                State::Behind => self.behind(same),
+                _ => continue,
+            };
+            findings.push(self.with_delay_setting(finding, worst));
         }
         findings
     }
@@ -96,25 +111,57 @@ impl<'a> Rules<'a> {
         check.finding(format!("group {}", self.group.id), format!("Group {} {predicate}", self.group.id))
     }
 
+    /// Makes the finding a note if a harmless cause fits, and names the setting that declares a delay as intended.
+    fn with_delay_setting(&self, finding: Finding, partition: &Partition) -> Finding {
+        let advice = match self.group.expected_delay {
+            ExpectedDelay::Ms(ms) => format!("Its {EXPECTED_DELAY} allows {}.", span_ms(ms)),
+            _ if partition.is_note => {
+                let resource = shell::quote(&format!("group:{}", self.group.id));
+                format!(
+                    "If the delay is intended, run `ottla config set {resource} {EXPECTED_DELAY}=DELAY`; -1 mutes the group."
+                )
+            }
+            _ => format!("If the delay is intended, set the group's {EXPECTED_DELAY}."),
+        };
+        let remedy = format!("{} {advice}", finding.remedy.trim_end());
+        let severity = if partition.is_note { Severity::Note } else { finding.severity };
+        finding.with_remedy(remedy).with_severity(severity)
+    }
+
     fn owner(&self, partition: &Partition) -> Option<&'a Member> {
         self.group.members.get(partition.owner?)
     }
 
     /// Returns the subject of a sentence about the partition's consumer.
     fn consumer(&self, partition: &Partition) -> String {
-        self.owner(partition).map_or_else(
-            || "The group".to_owned(),
-            |it| format!("Client {}", named(&it.client_id, &it.address)),
-        )
+        // A consumer that keeps restarting owns nothing most of the time.
+        let departed = self
+            .group
+            .last_departure
+            .as_ref()
+            .filter(|(_, ms_ago)| partition.cause.is_some() && *ms_ago <= partition.waited_ms);
+        match (self.owner(partition), departed) {
+            (Some(owner), _) => format!("Client {}", named(&owner.client_id, &owner.address)),
+            (None, Some((it, _))) => format!("Client {}", named(&it.process.client_id, &it.process.address)),
+            (None, None) => "The group".to_owned(),
+        }
     }
 
     fn rates(&self, partition: &Partition) -> String {
-        format!(
-            "{} reads {:.1} records/s, and {:.1} arrive",
-            self.consumer(partition),
-            partition.reads_per_s,
-            partition.writes_per_s
-        )
+        let (reads, writes) =
+            partition.owner_rates.unwrap_or((partition.reads_per_s, partition.writes_per_s));
+        let digits = if reads.max(writes) < 1.0 { 2 } else { 1 };
+        format!("{} reads {reads:.digits$} records/s, and {writes:.digits$} arrive", self.consumer(partition))
+    }
+
+    /// Returns a sentence about the group's last departure, if that was at most `within_ms` ago.
+    fn departure(&self, within_ms: i64) -> String {
+        let recent = self.group.last_departure.as_ref().filter(|(_, ms_ago)| *ms_ago <= within_ms);
+        let sentence = recent.map(|(departure, ms_ago)| {
+            let client = named(&departure.process.client_id, &departure.process.address);
+            format!(". Client {client} left {} ago{}", span_ms(*ms_ago), departure.manner())
+        });
+        sentence.unwrap_or_default()
     }
 
     fn lost(&self) -> Option<Finding> {
@@ -129,159 +176,215 @@ impl<'a> Rules<'a> {
         };
         let predicate = format!(
             "lost {} of {} to retention{consumer}",
-            records(lost.iter().map(|it| it.lost).sum()),
+            lost_records(lost.iter().copied()),
             place(worst, lost.len())
         );
         let finding = self.finding(checks::GROUP_LOST_RECORDS, &predicate);
-        let is_losing = worst.state == State::Lost && worst.owner.is_some();
-        Some(Finding { severity: if is_losing { Severity::Degraded } else { finding.severity }, ..finding })
-    }
-
-    fn stuck(&self, partition: &Partition, place: &str) -> Finding {
-        let predicate = format!(
-            "is stuck at offset {} of {place}. {} has not advanced for {}, with {} waiting{}",
-            partition.next,
-            self.consumer(partition),
-            span_ms(partition.waited_ms),
-            records(partition.records),
-            deadline(partition)
-        );
-        self.finding(checks::GROUP_STALLED, &predicate).with_remedy(self.show_and_skip(partition))
-    }
-
-    fn show_and_skip(&self, Partition { topic, partition, next, .. }: &Partition) -> String {
-        let place = format!("{topic}:{partition}");
-        let show = shell::with_operand("ottla consume", &place, &format!(" --from {next} --count 1"));
-        if self.group.is_share {
-            let describe = shell::with_operand("ottla share describe", &self.group.id, "");
-            return format!("`{show}` shows the record, and `{describe}` the workers.");
+        if lost.iter().all(|it| it.is_note) {
+            let remedy = format!("It has no consumer, so it may be unused. Otherwise: {}", finding.remedy);
+            return Some(self.with_delay_setting(finding.with_remedy(remedy), worst));
         }
-        let options = format!(" {} --to {}", shell::option("--topic", &place), next + 1);
-        let skip = shell::with_operand("ottla group seek", &self.group.id, &options);
-        format!(
-            "`{show}` shows the record. If the consumer fails on it, stop the group's consumers, and skip it with `{skip}`."
-        )
+        let is_losing = worst.state == State::Lost && worst.owner.is_some();
+        Some(if is_losing { finding.with_severity(Severity::Degraded) } else { finding })
     }
 
-    /// Tells a consumer that fails before its first commit from one that never commits on purpose, which keeps fetching.
-    fn never_started(&self, partition: &Partition) -> Option<Finding> {
-        let owner = self.owner(partition)?;
-        let clients = self.clients.get(&(&*owner.client_id, owner.address.clone()))?;
-        let uses = clients.iter().flat_map(|client| &client.topics).filter(|it| it.topic == partition.topic);
-        let (idle_ms, has_unfetched) =
-            uses.filter_map(|it| Some((i64::from(it.advanced_s_ago?) * 1_000, it.has_unfetched))).min()?;
-        let has_grown_since = partition.grown_ms_ago.is_some_and(|ago| idle_ms - ago > PATIENCE_MS / 2);
-        let is_stuck = idle_ms.min(partition.waited_ms) > PATIENCE_MS
-            && partition.behind_ms >= FAR_BEHIND_MS
-            && (has_unfetched || has_grown_since)
-            && !partition.has_open_transaction;
-        is_stuck.then(|| {
-            let predicate = format!(
-                "has never committed in {}, which has {} from offset {}. {} has fetched nothing new for {}",
-                place(partition, 1),
-                records(partition.records),
-                partition.next,
-                self.consumer(partition),
-                span_ms(idle_ms)
-            );
-            self.finding(checks::GROUP_STALLED, &predicate).with_remedy(self.show_and_skip(partition))
-        })
-    }
-
-    fn blocked(&self, partition: &Partition, place: &str) -> Finding {
-        let (transaction, command) =
-            match self.facts.transactions.get(&(partition.topic.clone(), partition.partition)) {
-                Some((_, Some(id))) => {
-                    (format!("transaction {id}"), shell::with_operand("ottla txn terminate", id, ""))
-                }
-                Some((producer, None)) => (
-                    format!("a transaction of producer {producer}"),
-                    // The producer may have a healthy transaction in the topic's other partitions.
-                    shell::with_operand(
-                        "ottla txn abort",
-                        &format!("{}:{}", partition.topic, partition.partition),
-                        &format!(" --producer {producer}"),
-                    ),
-                ),
-                None => ("an open transaction".to_owned(), "ottla txn terminate TRANSACTIONAL-ID".to_owned()),
-            };
+    fn long_rebalance(&self) -> Option<Finding> {
+        let awaited: Vec<_> = self.group.awaited().collect();
+        let first = awaited.first()?;
+        let others = if awaited.len() > 1 {
+            format!(" and {}", plural(awaited.len() - 1, "other"))
+        } else {
+            String::new()
+        };
         let predicate = format!(
-            "has waited {} at {place} for {transaction}{}",
-            span_ms(partition.waited_ms),
-            deadline(partition)
+            "has been rebalancing for {}. The rebalance waits for client {}{others}",
+            span_ms(self.group.rebalancing_ms?),
+            named(&first.client_id, &first.address)
         );
-        let remedy =
-            format!("The consumers are not at fault. If the producer will not finish, run `{command}`.");
-        self.finding(checks::TRANSACTION_HANGING, &predicate).with_remedy(remedy)
+        let remedy = format!(
+            "The client has not polled since then, so it hangs or takes long for its records. The coordinator waits for its max.poll.interval.ms, which is {}.",
+            span_ms(first.poll_interval_ms)
+        );
+        Some(self.finding(checks::GROUP_REBALANCING, &predicate).with_remedy(remedy))
     }
 
-    fn expiring(&self, partition: &Partition, place: &str) -> Finding {
-        let when = partition
+    fn past_end(&self) -> Option<Finding> {
+        let beyond: Vec<_> = self.group.partitions.iter().filter(|it| it.past_end.is_some()).collect();
+        let first = beyond.first()?;
+        let owner =
+            self.owner(first).map(|_| format!(". {} owns it", self.consumer(first))).unwrap_or_default();
+        let predicate = format!(
+            "has committed offset {} in {}, whose log ends at {}{owner}",
+            first.past_end?,
+            place(first, beyond.len()),
+            first.end
+        );
+        Some(self.finding(checks::GROUP_OFFSETS_JUMP, &predicate).with("GROUP", &self.group.id))
+    }
+
+    fn rewinds(&self) -> Option<Finding> {
+        let events = self.group.timeline.iter().flat_map(|timeline| &timeline.events);
+        let recent = events.filter(|it| self.facts.time_s * 1_000 - it.time_ms <= FAR_BEHIND_MS);
+        let rewinds: Vec<_> = recent
+            .filter(|it| matches!(&it.kind, Kind::Jumped(jump) if jump.direction == Direction::Backwards))
+            .collect();
+        let last = rewinds.last().filter(|_| rewinds.len() >= REWINDS_MIN)?;
+        let describe_group = shell::with_operand("ottla group describe", &self.group.id, "");
+        let remedy = format!(
+            "Either two consumers commit for the same partitions, commits arrive out of order, or it rewinds on purpose. `{describe_group}` shows its timeline."
+        );
+        let finding = self.finding(
+            checks::GROUP_OFFSETS_JUMP,
+            &format!("keeps committing earlier offsets. {}", describe(&last.kind)),
+        );
+        Some(finding.with_remedy(remedy).with_severity(Severity::Note))
+    }
+
+    fn standstill(&self, same: &[Partition]) -> Finding {
+        let worst = &same[0];
+        let owned = same.iter().filter(|it| it.owner == worst.owner).count();
+        let others = same
+            .iter()
+            .filter(|it| it.owner != worst.owner)
+            .map(|it| it.owner)
+            .collect::<BTreeSet<_>>()
+            .len();
+        let place = place(worst, owned);
+        let mut predicate = match worst.state {
+            State::Uncommitted => format!("has never committed in {place}"),
+            State::Waiting => format!("waits at offset {} of {place}", worst.next),
+            _ => format!("is stuck at offset {} of {place}", worst.next),
+        };
+        predicate.push_str(&format!(". {} {}", self.consumer(worst), standstill::observation(worst, owned)));
+        if others > 0 {
+            predicate.push_str(&format!(". The same holds for {}", plural(others, "other member")));
+        }
+        if worst.state != State::Uncommitted {
+            predicate.push_str(&format!(". The group has {} uncommitted there", unread_records(same)));
+        }
+        predicate.push_str(&self.departure(worst.waited_ms));
+        if !worst.is_note {
+            predicate.push_str(&deadline(worst));
+        }
+        self.finding(checks::GROUP_STALLED, &predicate)
+            .with_remedy(standstill::remedy(self.group, worst, owned))
+    }
+
+    fn blocked(&self, same: &[Partition]) -> Finding {
+        let worst = &same[0];
+        let blocker = transactions::blocker(self.facts, self.group, worst);
+        let predicate = format!(
+            "has waited {} at {} for {}{}",
+            span_ms(worst.waited_ms),
+            place(worst, same.len()),
+            blocker.description,
+            deadline(worst)
+        );
+        let finding = self.finding(checks::TRANSACTION_HANGING, &predicate);
+        let finding = self.with_delay_setting(
+            finding.with_remedy(format!("The consumers are not at fault. {}", blocker.remedy)),
+            worst,
+        );
+        let severity = finding.severity.min(blocker.severity);
+        finding.with_severity(severity)
+    }
+
+    fn expiring(&self, same: &[Partition]) -> Finding {
+        let worst = &same[0];
+        let when = worst
             .expires_in_ms
             .filter(|ms| *ms > 0)
             .map_or_else(|| "soon".to_owned(), |ms| format!("in {}", span_ms(ms)));
-        let predicate = format!("may lose records of {place} to retention {when}. {}", self.rates(partition));
-        let finding =
-            self.finding(checks::GROUP_RECORDS_EXPIRING, &predicate).with("TOPIC", &partition.topic);
-        // A group without members may be unused.
-        Finding {
-            severity: if partition.owner.is_some() { finding.severity } else { Severity::Warning },
-            ..finding
+        let predicate = format!("may lose records of {} to retention {when}", place(worst, same.len()));
+        // Keeping records for a group that may never return would fill the disks.
+        if worst.owner.is_none() && (worst.is_note || worst.reads_per_s == 0.0) {
+            let predicate = format!("{predicate}, and has no members{}", self.departure(i64::MAX));
+            let finding =
+                self.finding(checks::GROUP_RECORDS_EXPIRING, &predicate).with_severity(Severity::Warning);
+            return finding.with_remedy("Start its consumers, unless the group is unused.");
         }
+        let finding =
+            self.finding(checks::GROUP_RECORDS_EXPIRING, &format!("{predicate}. {}", self.rates(worst)));
+        let Some((key, value)) = &worst.retention else { return finding };
+        // Records may be far older than the retention, until their segment is deleted.
+        let doubled =
+            if key == "retention.ms" { worst.behind_ms.max(*value) } else { *value }.saturating_mul(2);
+        let topic = &worst.topic;
+        finding.with_remedy(format!(
+            "Speed up the consumers. `ottla config set topic:{topic} {key}={doubled}` gains time, if the disks have room for twice the records."
+        ))
     }
 
-    fn stopped(&self, partitions: &[Partition]) -> Finding {
-        let behind = span_ms(partitions.iter().map(|it| it.behind_ms).max().unwrap_or(0));
-        let mut predicate = format!(
-            "is {} and {behind} behind and has no members",
-            records(partitions.iter().map(|it| it.records).sum())
-        );
-        if let lost @ 1.. = partitions.iter().map(|it| it.lost).sum() {
-            predicate.push_str(&format!(". It has lost {} to retention", records(lost)));
+    fn stopped(&self, same: &[Partition]) -> Finding {
+        let mut predicate = match same.iter().map(|it| it.behind_ms).max().unwrap_or(0) {
+            0 => format!("is {} behind and has no members", unread_records(same)),
+            ms => format!("is {} and {} behind and has no members", unread_records(same), span_ms(ms)),
+        };
+        predicate.push_str(&self.departure(i64::MAX));
+        if let Some(ms) = self.group.committed_ms_ago.filter(|_| self.group.last_departure.is_none()) {
+            predicate.push_str(&format!(". Its last commit was {} ago", span_ms(ms)));
+        }
+        if same.iter().any(|it| it.lost > 0) {
+            predicate.push_str(&format!(". It has lost {} to retention", lost_records(same)));
         }
         let finding = self.finding(checks::GROUP_ABANDONED, &predicate);
-        // A consumer that assigns its partitions itself is no member, and may commit rarely.
-        if self.group.committed_ms_ago >= Some(ABANDONED_MS) {
-            finding.with("GROUP", &self.group.id)
-        } else {
-            finding.without_last_resort()
+        if !same[0].is_note {
+            return finding;
         }
+        finding.with_remedy("Either its consumers have stopped by mistake, or it is unused, runs rarely, or assigns its partitions itself and commits rarely.")
     }
 
-    fn behind(&self, partition: &Partition, place: &str) -> Finding {
+    fn behind(&self, same: &[Partition]) -> Finding {
+        let worst = &same[0];
         let siblings = self
             .group
             .partitions
             .iter()
-            .filter(|it| it.topic == partition.topic && it.partition != partition.partition);
+            .filter(|it| it.topic == worst.topic && it.partition != worst.partition);
         let rates: Vec<f64> = siblings.map(|it| it.writes_per_s).collect();
         let others: f64 = rates.iter().sum();
         let predicate = format!(
-            "is {} and {} behind on {place}. {}",
-            records(partition.records),
-            span_ms(partition.behind_ms),
-            self.rates(partition)
+            "is {} and {} behind on {}. {}",
+            unread_records(same),
+            span_ms(worst.behind_ms),
+            place(worst, same.len()),
+            self.rates(worst)
         );
         let mut finding = self.finding(checks::GROUP_BEHIND, &predicate).with("GROUP", &self.group.id);
-        if partition.writes_per_s * rates.len() as f64 > HOT_FACTOR * others && !self.group.is_share {
-            let percent = 100.0 * partition.writes_per_s / (others + partition.writes_per_s);
+        let can_share = self.group.is_share
+            || self
+                .owner(worst)
+                .is_some_and(|it| it.partitions > 1 && self.group.members.len() <= rates.len());
+        if worst.is_note {
+            finding.remedy =
+                format!("Either it is at its limit, or it delays records on purpose. {}", finding.remedy);
+        } else if worst.writes_per_s * rates.len() as f64 > HOT_FACTOR * others && !self.group.is_share {
+            let percent = 100.0 * worst.writes_per_s / (others + worst.writes_per_s);
             finding
                 .message
                 .push_str(&format!(". This hot partition gets {percent:.0} % of the topic's records"));
             finding.remedy = "More consumers cannot help. Spread the producers' keys; the topic's charts in the console name the hot ones.".to_owned();
-        } else if self.group.is_share
-            || self
-                .owner(partition)
-                .is_some_and(|owner| owner.partitions > 1 && self.group.members.len() <= rates.len())
-        {
+        } else if can_share {
             finding.remedy = format!("Add consumers. {}", finding.remedy.replacen("Find", "Or find", 1));
         }
         finding
     }
 }
 
-fn records(number: i64) -> String {
-    counted(number.unsigned_abs(), "record", "records")
+fn unread_records(partitions: &[Partition]) -> String {
+    records(partitions.iter().map(|it| (it.records, it.is_upper_bound)))
+}
+
+fn lost_records<'a>(partitions: impl IntoIterator<Item = &'a Partition>) -> String {
+    records(partitions.into_iter().map(|it| (it.lost, it.may_have_gaps)))
+}
+
+/// Sums numbers of records, each of which may be an upper bound.
+fn records(counts: impl Iterator<Item = (i64, bool)>) -> String {
+    let (sum, is_bound) = counts.fold((0, false), |(sum, any), (count, is_bound)| {
+        (count.saturating_add(sum), any || (is_bound && count > 0))
+    });
+    format!("{}{}", if is_bound { "up to " } else { "" }, counted(sum.unsigned_abs(), "record", "records"))
 }
 
 /// Names the first of `count` partitions.

@@ -7,7 +7,8 @@ use diagnosis::clients::{Client, Identity};
 use diagnosis::resources::{ConnectionUse, Resources};
 use model::BrokerId;
 
-use super::facts::{Facts, expiry, name};
+use super::facts::{Facts, expiry};
+use crate::naming::name;
 use crate::{Finding, checks};
 
 /// No application needs this many connections from one host to one broker.

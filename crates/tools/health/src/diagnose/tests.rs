@@ -2,19 +2,25 @@
 
 use std::sync::Arc;
 
-use diagnosis::clients::{ClientTable, Identity, Occurrence, Reason, Resource};
-use diagnosis::progress::{ABANDONED_MS, Member, Partition};
+use diagnosis::clients::{ClientTable, Failure, Identity, Occurrence, Reason, Resource};
+use diagnosis::progress::{Cause, ExpectedDelay, Member, Partition, State};
 use diagnosis::resources::Resources;
 
+use super::facts::Transaction;
 use super::*;
+use crate::Severity;
 
 fn identity(client_id: &str) -> Identity {
     Identity::new([10, 0, 0, 1].into(), client_id, "alice")
 }
 
 fn group(id: &str, members: &[&str]) -> Group {
-    let member =
-        |id: &&str| Member { client_id: (*id).to_owned(), address: "10.0.0.1".to_owned(), partitions: 1 };
+    let member = |id: &&str| Member {
+        client_id: (*id).to_owned(),
+        address: "10.0.0.1".to_owned(),
+        partitions: 1,
+        ..Member::default()
+    };
     Group { id: id.to_owned(), members: members.iter().map(member).collect(), ..Group::default() }
 }
 
@@ -81,17 +87,78 @@ fn a_certificate_that_is_renewed_at_one_broker_is_renewed_at_all() {
     assert_eq!(findings(50, true), 1, "a connection from before the warning proves no renewal");
 }
 
+/// Returns the first finding about a group with one partition, owned by `worker`.
+fn judged(id: &str, partition: Partition, facts: Facts) -> Finding {
+    let partitions = vec![Partition { topic: "t".to_owned(), partition: 3, owner: Some(0), ..partition }];
+    evaluate(&Facts { groups: vec![Group { partitions, ..group(id, &["worker"]) }], ..facts }).remove(0)
+}
+
 #[test]
-fn only_a_long_unused_group_may_be_deleted_and_its_name_stays_one_word() {
-    let remedy = |state, committed_ms_ago| {
-        let partitions = vec![Partition { topic: "t".to_owned(), state, ..Partition::default() }];
-        let groups =
-            vec![Group { partitions, committed_ms_ago: Some(committed_ms_ago), ..group("-a. $(b)", &[]) }];
-        evaluate(&Facts { groups, ..Facts::default() }).remove(0).remedy
+fn a_skip_shows_the_range_leaves_the_offset_to_the_operator_and_keeps_a_name_one_word() {
+    let partition = Partition {
+        state: State::Stuck,
+        cause: Some(Cause::LeftOut),
+        next: 40,
+        end: 200,
+        records: 160,
+        fetched: Some((100, 0)),
+        ..Partition::default()
     };
-    assert_eq!(remedy(State::Stopped, 3_600_000), "Start its consumers.");
-    assert!(remedy(State::Stopped, ABANDONED_MS).ends_with("`ottla group delete -- '-a. $(b)'`."));
-    assert!(remedy(State::Stuck, 0).ends_with("`ottla group seek --topic t:0 --to 1 -- '-a. $(b)'`."));
+    let remedy = judged("-a. $(b)", partition, Facts::default()).remedy;
+    for words in [
+        "offsets 40 to 99; `ottla consume t:3 --from 40 --count 60`",
+        "`ottla group seek --topic t:3 --to OFFSET -- '-a. $(b)'`",
+        "skips every record from 40 up to OFFSET",
+    ] {
+        assert!(remedy.contains(words), "{remedy}");
+    }
+}
+
+#[test]
+fn a_note_names_the_setting_and_a_muted_group_has_no_finding() {
+    let partition =
+        Partition { state: State::Waiting, cause: Some(Cause::Reads), is_note: true, ..Partition::default() };
+    let note = judged("g", partition.clone(), Facts::default());
+    assert_eq!(note.severity, Severity::Note);
+    assert!(
+        note.remedy.contains("`ottla config set group:g ottla.group.expected.delay.ms=DELAY`")
+            && !note.remedy.contains("seek")
+    );
+    let muted =
+        Group { partitions: vec![partition], expected_delay: ExpectedDelay::Muted, ..group("g", &[]) };
+    assert_eq!(evaluate(&Facts { groups: vec![muted], ..Facts::default() }), []);
+}
+
+#[test]
+fn retention_is_raised_only_for_a_consumer_that_reads() {
+    let retention = Some(("retention.ms".to_owned(), 1_000));
+    let partition =
+        Partition { topic: "t".to_owned(), state: State::Expiring, retention, ..Partition::default() };
+    assert!(judged("g", partition.clone(), Facts::default()).remedy.contains("topic:t retention.ms=2000`"));
+    let leftover = Group { partitions: vec![partition], ..group("g", &[]) };
+    assert!(!evaluate(&Facts { groups: vec![leftover], ..Facts::default() })[0].remedy.contains("retention"));
+}
+
+#[test]
+fn an_error_without_a_rule_is_reported_once_it_lasts() {
+    let findings = |request, error, seconds: &[u32]| {
+        let table = ClientTable::default();
+        for second in seconds {
+            table.advance(*second);
+            let failure = Some(Failure { request, error });
+            let occurrence = Occurrence::new(Reason::RequestFailed, Resource::Topic("t"), &"It is too long.");
+            table.note(&identity("app"), "", Occurrence { failure, ..occurrence });
+        }
+        let findings = evaluate(&Facts { clients: table.report(), ..Facts::default() });
+        findings.into_iter().map(|it| (it.severity, it.message)).collect::<Vec<_>>()
+    };
+    let message = "Client app (10.0.0.1) of user alice got POLICY_VIOLATION from CreateTopics for topic t 3 times in 40s: It is too long";
+    assert_eq!(
+        findings("CreateTopics", "POLICY_VIOLATION", &[0, 20, 40]),
+        [(Severity::Warning, message.to_owned())]
+    );
+    assert_eq!(findings("CreateTopics", "POLICY_VIOLATION", &[0, 1, 1, 2]), [], "one burst");
+    assert_eq!(findings("DescribeConfigs", "UNKNOWN_TOPIC_OR_PARTITION", &[0, 20, 40])[0].0, Severity::Note);
 }
 
 #[test]
@@ -104,9 +171,9 @@ fn many_findings_are_counted_and_the_loudest_is_kept() {
             Occurrence::new(Reason::InvalidRecord, Resource::Topic(&topic), &""),
         );
     }
-    let findings = evaluate(&Facts { clients: table.report(), ..Facts::default() });
+    let findings = limited(evaluate(&Facts { clients: table.report(), ..Facts::default() }), false);
     assert_eq!((findings.len(), &*findings[0].subject), (FINDINGS_MAX, "77"));
-    assert!(findings[FINDINGS_MAX - 1].message.contains("80 more"));
+    assert!(findings[FINDINGS_MAX - 1].message.contains("70 more"));
 }
 
 #[test]
@@ -124,23 +191,24 @@ fn a_filling_disk_is_blamed_on_a_topic_of_its_broker() {
 }
 
 #[test]
-fn a_hanging_transaction_is_aborted_only_in_the_blocked_partition() {
-    let blocked =
-        Partition { topic: "t".to_owned(), partition: 3, state: State::Blocked, ..Partition::default() };
-    let facts = Facts {
-        groups: vec![Group { partitions: vec![blocked], ..group("g", &[]) }],
-        transactions: HashMap::from([(("t".to_owned(), 3), (7, None))]),
-        ..Facts::default()
+fn an_abort_is_offered_only_for_an_overdue_transaction_without_a_coordinator() {
+    let finding = |id: Option<&str>, is_note, clients| {
+        let transaction =
+            Transaction { producer_id: 7, id: id.map(str::to_owned), timeout_in_ms: Some(60_000) };
+        let transactions = HashMap::from([(("t".to_owned(), 3), transaction)]);
+        let facts = Facts { transactions, clients, has_all_clients: true, ..Facts::default() };
+        let finding =
+            judged("g", Partition { state: State::Blocked, is_note, ..Partition::default() }, facts);
+        let aborts = finding.remedy.contains("`ottla txn abort t:3 --producer 7`");
+        assert!(!finding.remedy.contains("terminate"));
+        (finding.severity, aborts)
     };
-    let remedy = evaluate(&facts).remove(0).remedy;
-    assert!(remedy.contains("`ottla txn abort t:3 --producer 7`"), "{remedy}");
-}
-
-#[test]
-fn a_transaction_that_is_being_committed_is_left_to_its_coordinator() {
-    for (state, is_unfinished) in [("Ongoing", true), ("PrepareCommit", true), ("CompleteAbort", false)] {
-        let listed =
-            TransactionState { producer_id: 7, transaction_state: state.into(), ..Default::default() };
-        assert_eq!(unfinished_ids([listed]).contains_key(&7), is_unfinished, "{state}");
-    }
+    assert_eq!(finding(None, false, Vec::new()), (Severity::Degraded, true));
+    assert_eq!(finding(None, true, Vec::new()), (Severity::Note, false));
+    let table = Arc::new(ClientTable::default());
+    let producer = table.connect(identity("sink"));
+    producer.set_transactional_id("sink-7");
+    assert_eq!(finding(Some("sink-7"), true, table.report()), (Severity::Note, false));
+    drop(producer);
+    assert_eq!(finding(Some("sink-7"), true, table.report()), (Severity::Warning, false));
 }

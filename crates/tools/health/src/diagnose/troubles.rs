@@ -5,16 +5,18 @@ use std::collections::BTreeMap;
 
 use client::text::{plural, size, span};
 use diagnosis::clients::{Client, Reason, Resource, Trouble};
+use diagnosis::progress::ExpectedDelay;
 use model::shell;
 
 use super::error_remedies;
-use super::facts::{Facts, counted, expiry, name};
+use super::facts::{Facts, counted, expiry};
+use crate::naming::name;
 use crate::{Check, Finding, Severity, checks};
 
 /// Fewer failures are a slip, or an instance that a deployment has replaced.
 const REPEATS_MIN: u64 = 3;
 /// A deployment replaces each member once. A group has a rebalance storm if a member leaves this often without ten quiet minutes.
-const DEPARTURES_MIN: u64 = 5;
+pub(super) const DEPARTURES_MIN: u64 = 5;
 /// Departures and fencings within this many seconds may be one event that has hit many threads or requests.
 const BURST_S: u32 = 20;
 /// A client that fails less often than this may only be checking, as for a topic that it used before.
@@ -290,7 +292,11 @@ impl Incident<'_> {
 
     fn rebalance_storm(&self, facts: &Facts) -> Option<Finding> {
         let (id, (client, count)) = (self.sum.resource.parts().1, self.clients[0]);
-        let members = &facts.groups.iter().find(|group| group.id == id)?.members;
+        let members = &facts
+            .groups
+            .iter()
+            .find(|group| group.id == id && group.expected_delay != ExpectedDelay::Muted)?
+            .members;
         let address = client.identity.address.to_string();
         // Several members may share the client's id and host, and so may all that have not returned.
         let others = members
@@ -311,7 +317,7 @@ impl Incident<'_> {
                 .detail
         );
         (is_storm(count, size - others as u64) || is_storm(self.sum.count, size))
-            .then(|| self.finding(checks::GROUP_REBALANCING, message))
+            .then(|| self.finding(checks::GROUP_REBALANCING, message).with("GROUP", id))
     }
 
     /// Finds an auto-created topic that lacks either writers or readers, and whose name is a slip away from that of a topic in use.
@@ -320,8 +326,7 @@ impl Incident<'_> {
         let usage = |topic: &String| {
             let uses =
                 || facts.clients.iter().flat_map(|client| &client.topics).filter(|it| it.topic == *topic);
-            let is_read = facts.groups.iter().any(|group| group.topics.contains(topic))
-                || uses().any(|it| it.advanced_s_ago.is_some());
+            let is_read = facts.read_topics.contains(topic) || uses().any(|it| it.read_s_ago.is_some());
             (uses().any(|it| it.has_written), is_read)
         };
         let intended =
@@ -331,7 +336,7 @@ impl Incident<'_> {
                 _ => false,
             })?;
         let message = format!("Client {} auto-created topic {topic}, and may mean {intended}", self.who());
-        Some(self.finding(checks::TOPIC_MISSPELLED, message).with("TOPIC", topic))
+        Some(self.finding(checks::TOPIC_MISSPELLED, message))
     }
 }
 

@@ -6,12 +6,14 @@ use client::admin::{Wait, groups, transactions};
 use client::lag::{self, Backlog};
 use client::text::{count, plural, span};
 use client::{ClientError, Cluster, now_ms};
-use model::ErrorCode;
+use model::{ErrorCode, shell};
 
 use crate::snapshot::{Snapshot, within};
 use crate::{Diagnosis, Finding};
 use crate::{checks, rules};
 
+/// The groups whose offsets are in memory together.
+const GROUPS_AT_ONCE: usize = 1_000;
 /// Time for the coordinator to abort an expired transaction, which Apache Kafka does only periodically.
 const ABORT_GRACE_MS: i64 = 60_000;
 
@@ -22,56 +24,49 @@ pub(super) async fn groups(
     timeout: Duration,
 ) -> Result<Vec<Finding>, ClientError> {
     let listed = within(timeout, groups::list(cluster, &[])).await?;
-    let names: Vec<&str> = listed.iter().map(|group| &*group.group_id).collect();
     let wait = Wait::AtMost(timeout);
-    let lags = lag::backlogs(cluster, &names, wait).await;
-    let mut findings = unmeasured(cluster, snapshot, &names, &lags, wait).await;
-    // Without a group's history, old records prove neither that it is stuck nor that it is unused.
-    for (group, lag) in
-        listed.iter().zip(lags).filter(|(group, _)| !diagnosis.groups.contains(&*group.group_id))
-    {
-        let Some(lag) = lag.ok().filter(is_far_behind) else { continue };
-        findings.push(match &*group.group_state {
-            "Empty" => finding(checks::GROUP_ABANDONED, &group.group_id, &lag, " and has no members")
-                .without_last_resort(),
-            _ => finding(checks::GROUP_BEHIND, &group.group_id, &lag, ""),
-        });
-    }
-    Ok(findings)
-}
-
-/// Reports the groups whose lag could not be measured: those with an offline partition, and the others as not checked.
-async fn unmeasured(
-    cluster: &Cluster,
-    snapshot: &Snapshot,
-    names: &[&str],
-    lags: &[Result<Backlog, ClientError>],
-    wait: Wait,
-) -> Vec<Finding> {
-    let (mut blocked, mut errors) = (Vec::new(), Vec::new());
-    for (name, lag) in names.iter().zip(lags) {
-        match lag {
-            Ok(_) => {}
-            Err(error) if error.code() == Some(ErrorCode::LeaderNotAvailable) => blocked.push(*name),
-            Err(error) => errors.push(error),
+    let offline = rules::leaderless(snapshot);
+    let mut findings = Vec::new();
+    let mut blocked = Vec::new();
+    let mut errors = Vec::new();
+    for batch in listed.chunks(GROUPS_AT_ONCE) {
+        let names: Vec<&str> = batch.iter().map(|group| &*group.group_id).collect();
+        if !offline.is_empty() {
+            for (name, commits) in names.iter().zip(lag::commits(cluster, &names, wait).await) {
+                let is_blocked =
+                    commits.iter().flatten().any(|it| offline.contains(&(&*it.topic, it.partition)));
+                blocked.extend(is_blocked.then_some(*name));
+            }
+        }
+        // Apache Kafka's coordinators do not judge their groups.
+        if diagnosis.coordinators.is_empty() {
+            for (group, lag) in batch.iter().zip(lag::backlogs(cluster, &names, wait).await) {
+                match lag {
+                    Ok(lag) if is_far_behind(&lag) => {
+                        findings.push(finding(&group.group_id, group.group_state == *"Empty", &lag));
+                    }
+                    Err(error) if error.code() != Some(ErrorCode::LeaderNotAvailable) => errors.push(error),
+                    _ => {}
+                }
+            }
         }
     }
-    let committed = lag::commits(cluster, &blocked, wait).await;
-    let offsets = blocked.iter().zip(&committed).flat_map(|(name, offsets)| {
-        offsets.iter().flatten().map(|offset| (*name, &*offset.topic, offset.partition))
-    });
-    let skipped = errors.first().map(|error| {
+    findings.extend(rules::blocked_groups(blocked));
+    findings.extend(errors.first().map(|error| {
         checks::CHECK_SKIPPED
             .finding("groups", format!("Could not check {}: {error}", plural(errors.len(), "group")))
-    });
-    rules::blocked_groups(snapshot, offsets).into_iter().chain(skipped).collect()
+    }));
+    Ok(findings)
 }
 
 fn is_far_behind(lag: &Backlog) -> bool {
     lag.seconds() >= diagnosis::progress::FAR_BEHIND_MS.unsigned_abs() / 1_000
 }
 
-fn finding(check: &crate::Check, group: &str, lag: &Backlog, suffix: &str) -> Finding {
+/// Without a group's history, old records prove neither that it is stuck nor that it is unused.
+fn finding(group: &str, is_empty: bool, lag: &Backlog) -> Finding {
+    let (check, suffix) =
+        if is_empty { (checks::GROUP_ABANDONED, " and has no members") } else { (checks::GROUP_BEHIND, "") };
     let records = lag.records().unsigned_abs();
     let noun = if records == 1 { "record" } else { "records" };
     let message =
@@ -92,9 +87,15 @@ pub(super) async fn transactions(cluster: &Cluster) -> Result<Vec<Finding>, Clie
         {
             let age = span(age_ms.unsigned_abs() / 1_000);
             let message = format!("Transaction {id} has been open for {age}, longer than its timeout");
-            let topic = state.topics.first().map_or("TOPIC", |topic| &*topic.topic);
-            let finding = checks::TRANSACTION_HANGING.finding(format!("transactional id {id}"), message);
-            findings.push(finding.with("ID", state.producer_id).with("TOPIC", topic));
+            let terminate = shell::with_operand("ottla txn terminate", &id, "");
+            let remedy = format!(
+                "Its coordinator should have aborted it. `{terminate}` does so, which discards its records and fences its producer."
+            );
+            findings.push(
+                checks::TRANSACTION_HANGING
+                    .finding(format!("transactional id {id}"), message)
+                    .with_remedy(remedy),
+            );
         }
     }
     Ok(findings)

@@ -86,18 +86,19 @@ pub fn by_cause(snapshot: &Snapshot, findings: &[Finding]) -> Vec<Problem> {
     problems
 }
 
-/// Reports the groups that have a committed offset in a partition without a leader. `offsets` yields group, topic and partition.
+/// Returns the topic and index of each partition without a leader.
 #[must_use]
-pub fn blocked_groups<'a>(
-    snapshot: &Snapshot,
-    offsets: impl IntoIterator<Item = (&'a str, &'a str, i32)>,
-) -> Option<Finding> {
-    let offline: HashSet<(&str, i32)> = partitions(&snapshot.metadata.topics)
+pub fn leaderless(snapshot: &Snapshot) -> HashSet<(&str, i32)> {
+    partitions(&snapshot.metadata.topics)
         .filter(|(_, partition)| partition.leader.is_none())
         .map(|(topic, partition)| (&*topic.name, partition.index))
-        .collect();
-    let blocked = offsets.into_iter().filter(|(_, topic, index)| offline.contains(&(*topic, *index)));
-    let groups: BTreeSet<&str> = blocked.map(|(group, ..)| group).collect();
+        .collect()
+}
+
+/// Reports the groups that have a committed offset in a [`leaderless`] partition.
+#[must_use]
+pub fn blocked_groups<'a>(groups: impl IntoIterator<Item = &'a str>) -> Option<Finding> {
+    let groups: BTreeSet<&str> = groups.into_iter().collect();
     let groups: Vec<String> = groups.into_iter().map(str::to_owned).collect();
     let message =
         format!("{} cannot read the offline partitions: {}", plural(groups.len(), "group"), list(&groups));
@@ -232,7 +233,7 @@ mod tests {
             current_voters: vec![voter(1, 60_000), voter(3, 0), voter(30, 0)],
             ..ResponsePartitionData::default()
         });
-        let blocked = blocked_groups(&snapshot, [("billing", "orders", 1), ("audit", "orders", 0)]);
+        let blocked = blocked_groups(["billing"]);
         let stalled = checks::GROUP_STALLED.finding("group audit", "Group audit commits nothing");
         assert_eq!(
             outline(&snapshot, blocked.into_iter().chain([stalled])),
@@ -248,7 +249,10 @@ mod tests {
             ]
         );
         assert_eq!(by_cause(&snapshot, &evaluate(&snapshot))[0].severity(), Severity::Critical);
-        assert_eq!(blocked_groups(&snapshot, [("audit", "orders", 0)]), None);
+        assert!(
+            leaderless(&snapshot).contains(&("orders", 1)) && !leaderless(&snapshot).contains(&("orders", 0))
+        );
+        assert_eq!(blocked_groups([]), None);
     }
 
     #[test]

@@ -202,8 +202,8 @@ fn only_a_stuck_decommission_and_a_long_maintenance_are_reported() {
 
 #[test]
 fn a_name_in_a_remedy_is_one_shell_word() {
-    let finding = checks::GROUP_ABANDONED.finding("group", "").with("GROUP", "a; rm b");
-    assert!(finding.remedy.contains("ottla group delete 'a; rm b'"), "{}", finding.remedy);
+    let finding = checks::GROUP_REBALANCING.finding("group", "").with("GROUP", "a; rm b");
+    assert!(finding.remedy.contains("ottla group describe 'a; rm b'"), "{}", finding.remedy);
     let finding = checks::GROUP_BEHIND.finding("group", "").with("GROUP", "--all");
     assert!(
         finding.remedy.contains("`ottla group lag --partitions --sample 10s -- --all`"),

@@ -7,13 +7,13 @@
 
 use std::time::Duration;
 
-use diagnosis::clients::{Connection, Occurrence, Read, Reason, Resource};
+use diagnosis::clients::{Connection, Fetched, Occurrence, Reason, Resource};
 use network::response::Response;
 use node::clock;
 use node::responses::endpoints;
 use protocol::messages::fetch::{FetchResponse, FetchableTopicResponse, NodeEndpoint, PartitionData};
 use protocol::{UnknownTags, tags};
-use replication::{ConsumerView, PartitionError, PartitionRead, Throttled};
+use replication::{ConsumerView, FetchIsolation, PartitionError, PartitionRead, Throttled};
 use storage::LogSlice;
 use storage::fs::serving::try_nonblocking;
 
@@ -72,7 +72,7 @@ impl Fetch {
             self.context.origin.client().filter(|_| self.limits.replica.is_none() && !self.is_lag_probe);
         let mut add = |partition: &mut SessionPartition, result: PartitionResult| {
             if let Some(client) = client {
-                result.report_to(client, partition.params.fetch_offset.0);
+                result.report_to(client, partition.params.fetch_offset.0, self.limits.isolation);
             }
             if partition.record_for_response(&result.found.outcome()) || self.session.is_full {
                 let mut data =
@@ -183,14 +183,18 @@ impl Fetch {
 
 impl PartitionResult {
     /// Records what a consumer gets for its fetch at `offset` in the table of clients.
-    fn report_to(&self, client: &Connection, offset: i64) {
+    fn report_to(&self, client: &Connection, offset: i64, isolation: FetchIsolation) {
         let Some(partition) = &self.partition else { return };
         let id = partition.id();
         match &self.found {
             ReadOutcome::Read(read) if read.slice.is_some() => {
-                let has_more = offset.saturating_add_unsigned(read.offset_count) < read.last_stable_offset.0;
-                client
-                    .read(&id.topic, Read { partition: id.partition, offset, bytes: self.bytes(), has_more });
+                let fetched = Fetched {
+                    partition: id.partition,
+                    // The end of records from remote storage is unknown.
+                    offsets: offset..offset.saturating_add_unsigned(read.offset_count.max(1)),
+                    is_read_committed: isolation == FetchIsolation::TxnCommitted,
+                };
+                client.read(&id.topic, self.bytes(), Some(&fetched));
             }
             // Some clients find the start of a log by trying offset 0.
             ReadOutcome::Failed { error: model::ErrorCode::OffsetOutOfRange, .. } if offset > 0 => {

@@ -113,17 +113,8 @@ fn count<'a>(
                 data.acquired_records.iter().map(|range| range.last_offset.abs_diff(range.first_offset) + 1);
             partition.partition.counters.messages_out.add(acquired.sum());
             partition.partition.counters.bytes_out.add(slice.len() as u64);
-            if let Some((client, first)) = client.zip(data.acquired_records.first()) {
-                let id = partition.partition.id();
-                client.read(
-                    &id.topic,
-                    diagnosis::clients::Read {
-                        partition: id.partition,
-                        offset: first.first_offset,
-                        bytes: slice.len(),
-                        has_more: false,
-                    },
-                );
+            if let Some(client) = client.filter(|_| !data.acquired_records.is_empty()) {
+                client.read(&partition.partition.id().topic, slice.len(), None);
             }
         }
     }

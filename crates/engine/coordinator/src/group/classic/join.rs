@@ -193,6 +193,7 @@ impl ClassicGroup {
             session,
         };
         self.insert(member_id, member);
+        self.log(step).member_joins(&join.client.client_id, &join.client.client_host);
         self.maybe_prepare_rebalance(step, join.cause(Reason::MemberJoined, member_id));
     }
 

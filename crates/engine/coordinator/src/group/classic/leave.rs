@@ -59,14 +59,14 @@ impl ClassicGroup {
         if !identity.member_id.is_empty() {
             if self.pending_members.remove(&*identity.member_id).is_none() {
                 self.validate_member(&identity.member_id, instance_id)?;
-                self.note_departure(step, &identity.member_id, None);
+                self.note_departure(step, &identity.member_id, None, identity.reason.as_deref());
                 self.remove_waiting(step, &identity.member_id);
             }
             return Ok(());
         }
         let member_id = instance_id.and_then(|id| self.static_members.get(id)).map(Arc::clone);
         let member_id = member_id.ok_or(ErrorCode::UnknownMemberId)?;
-        self.log_eviction(step, &member_id, Eviction::Administrator);
+        self.note_departure(step, &member_id, Some(Eviction::Administrator), identity.reason.as_deref());
         self.remove_waiting(step, &member_id);
         Ok(())
     }

@@ -26,7 +26,7 @@ impl ClassicGroup {
     }
 
     pub(super) fn prepare_rebalance(&mut self, step: &mut Step<'_>, cause: Cause<'_>) {
-        self.log().rebalance_started(self.generation_id.saturating_add(1), cause);
+        self.log(step).rebalance_started(self.generation_id.saturating_add(1), cause);
         if self.state == State::CompletingRebalance {
             self.refuse_syncs(step, ErrorCode::RebalanceInProgress);
         }
@@ -226,11 +226,17 @@ impl ClassicGroup {
 
     /// Logs that a member is about to be removed. Does nothing for an unknown member.
     pub(super) fn log_eviction(&self, step: &Step<'_>, member_id: &str, eviction: Eviction) {
-        self.note_departure(step, member_id, Some(eviction));
+        self.note_departure(step, member_id, Some(eviction), None);
     }
 
     /// Reports that a member is about to leave, or to be evicted. Does nothing for an unknown member.
-    pub(super) fn note_departure(&self, step: &Step<'_>, member_id: &str, eviction: Option<Eviction>) {
+    pub(super) fn note_departure(
+        &self,
+        step: &Step<'_>,
+        member_id: &str,
+        eviction: Option<Eviction>,
+        client_reason: Option<&str>,
+    ) {
         let Some(member) = self.members.get(member_id) else { return };
         let identity = Identity {
             member_id: member_id.into(),
@@ -238,11 +244,26 @@ impl ClassicGroup {
             client_id: Arc::from(&*member.client_id),
             client_host: Arc::clone(&member.client_host),
         };
-        self.log().member_departs(step.rebalances, &identity, eviction);
+        self.log(step).member_departs(&identity, eviction, client_reason);
     }
 
-    fn log(&self) -> GroupLog<'_> {
-        GroupLog { group_id: &self.group_id, group_type: "classic", members: self.members.len() }
+    pub(super) fn log<'a>(&'a self, step: &Step<'a>) -> GroupLog<'a> {
+        GroupLog {
+            group_id: &self.group_id,
+            group_type: "classic",
+            members: self.members.len(),
+            time: step.now.wall,
+            rebalances: step.rebalances,
+        }
+    }
+
+    /// Returns whether a rebalance waits for the member to rejoin, or for its assignment as the leader.
+    pub(in crate::group) fn awaits(&self, member_id: &str, member: &Member) -> bool {
+        match self.state {
+            State::PreparingRebalance { .. } => !member.is_awaiting_join(),
+            State::CompletingRebalance => self.is_leader(member_id),
+            State::Stable | State::Empty => false,
+        }
     }
 
     fn set_join_deadline(&mut self, step: &mut Step<'_>, delay_ms: i32) {

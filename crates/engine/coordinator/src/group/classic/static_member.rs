@@ -30,6 +30,7 @@ impl ClassicGroup {
         self.fence(step, old_member_id);
         let Some(old) = self.rename_member(old_member_id, new_member_id) else { return };
         self.change(new_member_id, |member| join.update(member));
+        self.log(step).member_joins(&join.client.client_id, &join.client.client_host);
         self.reset_session(step, new_member_id);
         let has_same_topics = self.have_same_topics(&old, &self.members[new_member_id]);
         if self.state == State::Stable

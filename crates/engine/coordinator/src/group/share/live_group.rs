@@ -9,7 +9,7 @@ use timebase::{Monotonic, Now};
 
 use super::draft::Draft;
 use super::group::HardState;
-use super::member::Member;
+use super::member::{Member, MemberInfo};
 use super::record::Change;
 use crate::group::cluster::Cluster;
 use crate::group::event_log::{Identity, Reason, Transition};
@@ -100,16 +100,11 @@ impl Replayed for ShareGroup {
             Change::Member(member_id, after) => {
                 let member_id = Arc::clone(member_id);
                 let Some(before) = self.hard.member(&member_id).map(|member| &member.info) else {
-                    return after.is_some().then_some(Transition::Joined(member_id));
+                    return after.as_ref().map(|info| Transition::Joined(identity(member_id, info)));
                 };
                 match after {
                     Some(after) => (after.topics != before.topics).then_some(Transition::Changed(member_id)),
-                    None => Some(Transition::Removed(Identity {
-                        member_id,
-                        instance_id: None,
-                        client_id: Arc::clone(&before.client_id),
-                        client_host: Arc::clone(&before.client_host),
-                    })),
+                    None => Some(Transition::Removed(identity(member_id, before))),
                 }
             }
             Change::Epoch(Some(next)) => {
@@ -133,5 +128,14 @@ impl Replayed for ShareGroup {
             Change::States(Some(_)) => self.soft.states_changed_at = now.monotonic,
             _ => {}
         }
+    }
+}
+
+fn identity(member_id: Arc<str>, info: &MemberInfo) -> Identity {
+    Identity {
+        member_id,
+        instance_id: None,
+        client_id: Arc::clone(&info.client_id),
+        client_host: Arc::clone(&info.client_host),
     }
 }

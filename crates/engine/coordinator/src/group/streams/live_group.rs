@@ -10,7 +10,7 @@ use timebase::Now;
 
 use super::draft::Draft;
 use super::group::HardState;
-use super::member::{Member, MemberState};
+use super::member::{Member, MemberInfo, MemberState};
 use super::record::Change;
 use super::soft::SoftState;
 use crate::group::cluster::Cluster;
@@ -122,16 +122,11 @@ impl Replayed for StreamsGroup {
             Change::Member(member_id, after) => {
                 let member_id = Arc::clone(member_id);
                 let Some(before) = self.hard.member(&member_id).map(|member| &member.info) else {
-                    return after.is_some().then_some(Transition::Joined(member_id));
+                    return after.as_ref().map(|info| Transition::Joined(identity(member_id, info)));
                 };
                 match after {
                     Some(_) => Some(Transition::Changed(member_id)),
-                    None => Some(Transition::Removed(Identity {
-                        member_id,
-                        instance_id: before.instance_id.clone(),
-                        client_id: Arc::clone(&before.client_id),
-                        client_host: Arc::clone(&before.client_host),
-                    })),
+                    None => Some(Transition::Removed(identity(member_id, before))),
                 }
             }
             Change::Epoch(Some(next)) => {
@@ -167,5 +162,14 @@ impl Replayed for StreamsGroup {
             }
             _ => {}
         }
+    }
+}
+
+fn identity(member_id: Arc<str>, info: &MemberInfo) -> Identity {
+    Identity {
+        member_id,
+        instance_id: info.instance_id.clone(),
+        client_id: Arc::clone(&info.client_id),
+        client_host: Arc::clone(&info.client_host),
     }
 }

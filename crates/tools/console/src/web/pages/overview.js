@@ -1,9 +1,10 @@
 // Cluster health, current problems and consumer lag.
 
 import { el, link, text } from '/assets/dom.js';
+import { problemList } from '/assets/findings.js';
 import { count, duration, plural, size } from '/assets/format.js';
 import { historyCharts } from '/assets/history.js';
-import { groupState } from '/assets/pages/groups.js';
+import { groupStatus } from '/assets/pages/groups.js';
 import { gaps, groupLink, mark, table, topicLink } from '/assets/parts.js';
 
 export const overview = {
@@ -18,8 +19,8 @@ export const overview = {
       el('section', { class: `state ${kind}` },
         el('span', { class: 'sign', 'aria-hidden': 'true' }, sign),
         el('p', { role: 'status' }, headline(data))),
-      data.problems.length > 0 && el('ol', { class: 'findings' }, data.problems.map(problem)),
-      data.lag.groups > 0 && consumerLag(data.lag),
+      data.problems.length > 0 && problemList(keep, data.problems),
+      data.lag.groups > 0 && consumerLag(data.lag, data.findings),
       gaps(data.missing),
       el('dl', { class: 'facts' },
         fact('Brokers', data.brokers_up === data.brokers ? count(data.brokers) : `${data.brokers_up} of ${data.brokers}`, '/brokers'),
@@ -42,34 +43,23 @@ function headline({ sentence, problems: [first] }) {
   return [text(causes.join('')), el('span', { class: 'verdict' }, sentence)];
 }
 
-/** @param {{ level: string, causes: any[], consequences: any[] }} problem */
-function problem({ level, causes, consequences }) {
-  return el('li', { class: level }, causes.map(finding), consequences.length > 0 && [
-    el('h2', null, 'As a result'),
-    el('ul', { class: 'consequences' }, consequences.map((consequence) => el('li', { class: consequence.level }, finding(consequence)))),
-  ]);
-}
-
-/** @param {{ what: string, remedy: string, page: string }} finding */
-function finding({ what, remedy, page }) {
-  // A backtick within a quoted name does not end the command.
-  const parts = remedy.split(/`((?:[^`'\\]|\\.|'[^']*')*)`/).map((part, index) => (index % 2 ? el('code', null, text(part)) : text(part)));
-  return [el('p', null, el('strong', null, text(what)), '.'), el('p', { class: 'remedy' }, parts, ' ', link(page, 'Details'))];
-}
-
-/** @param {{ groups: number, measured: number, lagging: number, is_partial: boolean, furthest_behind: any[] }} lag */
-function consumerLag({ groups, measured, lagging, is_partial, furthest_behind }) {
+/**
+ * @param {{ groups: number, measured: number, lagging: number, is_partial: boolean, furthest_behind: any[] }} lag
+ * @param {{ subject: string }[]} findings
+ */
+function consumerLag({ groups, measured, lagging, is_partial, furthest_behind }, findings) {
+  const rows = furthest_behind.map((group) => ({ ...group, findings: findings.filter((it) => it.subject === `group ${group.id}`) }));
   const scope = plural(measured, measured < groups ? 'checked group' : 'group');
   return el('section', { class: 'lag' },
     el('header', null, el('h2', null, 'Consumer lag'), el('span', { class: 'quiet' }, lagging ? `Lag in ${count(lagging)} of ${scope}` : measured > 0 && `No lag in ${scope}`), link('/groups', 'All groups')),
-    lagging > 0 && table({}, 'lag', LAG, furthest_behind),
+    lagging > 0 && table({}, 'lag', LAG, rows),
     is_partial && el('p', { class: 'note' }, el('strong', null, 'Partial result. '),
       measured < groups ? `${count(measured)} of ${plural(groups, 'group')} were checked, starting with those that were furthest behind in recent samples.` : 'The age of the oldest unread record was not read in every partition.'));
 }
 
 const LAG = [
   { label: 'Group', cell: (group) => groupLink(group.id) },
-  { label: 'State', cell: (group) => groupState(group.state) },
+  { label: 'State', cell: groupStatus },
   { label: 'Lag', number: true, cell: (group) => plural(group.lag, 'record') },
   { label: 'Oldest unread', number: true, cell: age },
 ];

@@ -7,27 +7,65 @@ import { field, notice, table, terminal } from '/assets/parts.js';
 
 const KINDS = [['earliest', 'To the beginning'], ['latest', 'To the end'], ['time', 'To a time'], ['offset', 'To an offset'], ['shift', 'By a number of records']];
 
-export function reset(data, route) {
-  const topics = [...new Set(data.positions.map((position) => position.topic))];
-  const topic = el('select', null, el('option', { value: '' }, 'All topics of the group'), topics.map((name) => el('option', { value: name }, name)));
-  const kind = el('select', null, KINDS.map(([value, label]) => el('option', { value }, label)));
-  const number = el('input', { type: 'number' });
-  const date = el('input', { type: 'datetime-local', step: 1 });
-  const numberField = field('Number', number);
-  const dateField = field('Time', date);
-  const toggleFields = () => { numberField.hidden = !['offset', 'shift'].includes(kind.value); dateField.hidden = kind.value !== 'time'; };
-  kind.addEventListener('change', toggleFields);
-  toggleFields();
-  const result = el('div', { 'aria-live': 'polite' });
-  const preview = async (event) => {
-    event.preventDefault();
-    const request = { topic: topic.value === '' ? null : topic.value, to: kind.value };
-    if (!numberField.hidden) request.value = Number(number.value);
-    if (!dateField.hidden) request.value = new Date(date.value).getTime();
-    await showResult(result, () => post(address('groups', data.id, 'reset', 'preview'), request), (plan) => renderPlan(plan, data.id, result, route));
-  };
-  return el('details', { class: 'panel writes' }, el('summary', null, 'Reset offsets'),
-    el('form', { class: 'row', onsubmit: preview }, field('Topic', topic), field('Reset', kind), numberField, dateField, el('button', { class: 'main' }, 'Show what would change')), result);
+export class ResetForm {
+  #topic = el('select', { onchange: () => { this.#partition.value = ''; this.#showFields(); } }, el('option', { value: '' }, 'All topics of the group'));
+  #partition = el('input', { type: 'number', min: 0, placeholder: 'all' });
+  #kind = el('select', { onchange: () => this.#showFields() }, KINDS.map(([value, label]) => el('option', { value }, label)));
+  #number = el('input', { type: 'number' });
+  #date = el('input', { type: 'datetime-local', step: 1 });
+  #fields = { partition: field('Partition', this.#partition), number: field('Number', this.#number), date: field('Time', this.#date) };
+  #result = el('div', { 'aria-live': 'polite' });
+
+  /** @param {{ id: string }} group @param {{ reload: () => void }} route */
+  constructor({ id }, route) {
+    const preview = (/** @type {Event} */ event) => {
+      event.preventDefault();
+      return showResult(this.#result, () => post(address('groups', id, 'reset', 'preview'), this.#request()), (plan) => renderPlan(plan, id, this.#result, route));
+    };
+    const { partition, number, date } = this.#fields;
+    this.node = el('details', { class: 'panel writes' }, el('summary', null, 'Reset offsets'),
+      el('form', { class: 'row', onsubmit: preview }, field('Topic', this.#topic), partition, field('Reset', this.#kind), number, date, el('button', { class: 'main' }, 'Show what would change')),
+      this.#result);
+    this.#showFields();
+  }
+
+  /** Adds the topics of these partitions to the choice. @param {{ topic: string }[]} partitions */
+  offer(partitions) {
+    const known = new Set([...this.#topic.options].map((option) => option.value));
+    const added = [...new Set(partitions.map((row) => row.topic))].filter((name) => !known.has(name));
+    this.#topic.append(...added.map((name) => el('option', { value: name }, name)));
+  }
+
+  /** Opens the form for one partition. The operator names the offset. @param {{ topic: string, partition: number }} row */
+  select({ topic, partition }) {
+    this.#topic.value = topic;
+    this.#partition.value = partition;
+    this.#kind.value = 'offset';
+    this.#number.value = '';
+    this.#result.replaceChildren();
+    this.#showFields();
+    this.node.open = true;
+    this.#number.focus();
+  }
+
+  #showFields() {
+    this.#fields.partition.hidden = this.#topic.value === '';
+    this.#fields.number.hidden = !['offset', 'shift'].includes(this.#kind.value);
+    this.#fields.date.hidden = this.#kind.value !== 'time';
+    // An empty number would pass for offset 0.
+    this.#number.required = !this.#fields.number.hidden;
+  }
+
+  #request() {
+    const { partition, number, date } = this.#fields;
+    return {
+      topic: this.#topic.value || null,
+      to: this.#kind.value,
+      ...(!partition.hidden && this.#partition.value !== '' && { partition: Number(this.#partition.value) }),
+      ...(!number.hidden && { value: Number(this.#number.value) }),
+      ...(!date.hidden && { value: new Date(this.#date.value).getTime() }),
+    };
+  }
 }
 
 async function showResult(container, load, draw) {

@@ -51,13 +51,17 @@ function readers(topic) {
     more > 0 && el('li', { class: 'quiet' }, `and ${more} more`));
 }
 
-// The states of a partition that need attention, the worst first.
-export const PROBLEMS = ['lost', 'stuck', 'blocked', 'expiring', 'stopped', 'behind'];
+// The states of a partition that may need attention, the worst first.
+export const PROBLEMS = ['lost', 'stuck', 'blocked', 'rebalancing', 'expiring', 'stopped', 'behind', 'waiting'];
 
-/** Shows what a lag alone would hide, or returns null. @param {{ progress?: string | null, lost?: number | null }} row */
-export function problem({ progress, lost }) {
-  const words = [progress !== 'lost' && PROBLEMS.includes(progress ?? '') && progress, lost && `lost ${plural(lost, 'record')}`].filter(Boolean);
-  return words.length ? mark('warning', words.join(', ')) : null;
+/**
+ * Shows what a lag alone would hide, or returns null.
+ * @param {{ progress?: string | null, lost?: number | null, needs_attention?: boolean | null }} row
+ */
+export function problem({ progress, lost, needs_attention }) {
+  const isNamed = progress !== 'lost' && (PROBLEMS.includes(progress ?? '') || needs_attention && progress === 'uncommitted');
+  const words = [isNamed && progress, lost && `lost ${plural(lost, 'record')}`].filter(Boolean);
+  return words.length ? mark(needs_attention === false ? 'idle' : 'warning', words.join(', ')) : null;
 }
 
 export function behind(row) {
@@ -141,12 +145,13 @@ export const topicGroups = {
   draw(data, { keep }) {
     if (!data.groups.length) return empty('No group has read this topic. The Clients tab also shows consumers without a group.');
     const rows = data.groups.flatMap((group) => group.positions.map((position) => ({ ...position, group: group.group, state: group.state })));
-    return table(keep, 'readers', [
+    const cut = data.total > data.groups.length && el('p', { class: 'quiet' }, `The ${count(data.groups.length)} of ${count(data.total)} groups that have findings, members or the most lag.`);
+    return [table(keep, 'readers', [
       { label: 'Group', by: (row) => row.group, cell: (row) => [groupLink(row.group), ' ', el('span', { class: 'quiet' }, row.state)] },
       { label: 'Partition', number: true, by: (row) => row.partition, cell: (row) => row.partition },
       { label: 'Committed offset', number: true, by: (row) => row.committed, cell: (row) => count(row.committed) },
       { label: 'Lag', number: true, by: (row) => row.lag, cell: behind },
-    ], rows, { search: (row) => row.group, hint: 'Search groups' });
+    ], rows, { search: (row) => row.group, hint: 'Search groups' }), cut];
   },
 };
 
