@@ -1,20 +1,25 @@
 """Incidents of consumers. Each checks the cause and the culprit, carries out the remedy, and sees the finding go."""
 
 import itertools
+import json
+import threading
 import time
 from contextlib import ExitStack
 from typing import Any
 
 from confluent_kafka import Producer
 
-from .stage import TIMEOUT_S, Finding, Stage, ago, old
+from ..faults.nodes import until
+from .stage import OLD_S, TIMEOUT_S, Finding, Stage, ago, old
 
 
 def skip(stage: Stage, group: str, finding: Finding) -> None:
-    show, seek = finding.commands
-    assert "poison" in stage.shell(show)
+    """Finds the bad record in the range that the doctor shows, as an operator would, and skips it."""
+    show, seek = finding.commands[:2]
+    records = [json.loads(line) for line in stage.shell(f"{show} -o json").splitlines()]
+    offset = next(record["offset"] for record in records if record["value"] == "poison")
     stage.await_group(group, lambda it: not it["members"])
-    stage.shell(f"{seek} --yes")
+    stage.shell(f"{seek.replace('OFFSET', str(offset + 1))} --yes")
 
 
 def poison_in_one_partition(stage: Stage) -> None:
@@ -55,7 +60,7 @@ def dead_consumer(stage: Stage) -> None:
     with stage.producing("shop", "mail", old):
         with stage.java("mail"):
             stage.await_group("mail", lambda it: it["lag"] == 0 and bool(it["offsets"]))
-        assert not stage.expect("Group mail .* has no members").commands
+        assert not stage.expect("Group mail .* has no members", "consumer-mail-1 .* session timeout").commands
         with stage.consuming("mailer", "mail", "mail"):
             stage.expect_gone("Group mail")
 
@@ -110,7 +115,12 @@ def abandoned_transaction(stage: Stage) -> None:
     producer.produce("ledger", "x", timestamp=ago(660))
     assert producer.flush(TIMEOUT_S) == 0
     with stage.producing("bank", "ledger"), stage.consuming("reporter", "reports", "ledger"):
-        stage.shell(stage.expect("Group reports has waited", "ledger-0 for transaction sink-7").commands[0] + " --yes")
+        found = stage.expect("Group reports has waited", r"ledger-0 for transaction sink-7 of client sink \(")
+        # Its producer is connected, and within its timeout.
+        assert found.severity == "note" and "terminate" not in found.remedy and "sink-7" in stage.shell(found.commands[0])
+        producer.close()
+        assert stage.expect("Group reports has waited", "not connected").severity == "warning"
+        Producer(stage.settings("sink", transactional_id="sink-7")).init_transactions(TIMEOUT_S)
         stage.expect_gone("Group reports")
 
 
@@ -139,6 +149,57 @@ def mismatched_assignor(stage: Stage) -> None:
             stage.expect_gone("Group support")
 
 
+def poison_after_a_transaction(stage: Stage) -> None:
+    """The committed offset is that of a marker."""
+    stage.create("refunds")
+    producer = Producer(stage.settings("till", transactional_id="till"))
+    producer.init_transactions(TIMEOUT_S)
+    for values in (["first"], ["poison", "last"]):
+        producer.begin_transaction()
+        for value in values:
+            producer.produce("refunds", value, timestamp=ago(OLD_S))
+        producer.commit_transaction(TIMEOUT_S)
+    with stage.consuming("refunder", "refunding", "refunds"):
+        found = stage.expect("Group refunding waits at offset 2 of refunds-0", "Client refunder", "has 2 records uncommitted")
+    skip(stage, "refunding", found)
+    read: list[bytes | None] = []
+    with stage.consuming("refunder", "refunding", "refunds", lambda record: read.append(record.value())):
+        stage.expect_gone("Group refunding")
+        until(lambda: read, TIMEOUT_S, "a record")
+    assert read == [b"last"], read
+
+
+def declared_delay(stage: Stage) -> None:
+    """A sink reads on, and commits rarely."""
+    stage.create("archive")
+    stage.fill("archive", ["x"] * 5)
+    stage.shell("ottla group seek sink --topic archive --to 1 --yes")
+    with stage.producing("shop", "archive"), stage.consuming("file-sink", "sink", "archive", enable_auto_commit=False):
+        found = stage.expect("Group sink waits", "Client file-sink .* reads on")
+        assert found.severity == "note" and len(found.commands) == 1
+        stage.shell(found.commands[0].replace("DELAY", "3600000"))
+        stage.expect_gone("Group sink")
+    stage.shell("ottla config set group:sink ottla.group.expected.delay.ms=-1")
+
+
+def blocked_rebalance(stage: Stage) -> None:
+    stage.create("reviews", partitions=2)
+    stage.fill("reviews", ["x"], age_s=0)
+    has_begun, may_finish = threading.Event(), threading.Event()
+
+    def hang(_: object) -> None:
+        has_begun.set()
+        may_finish.wait(TIMEOUT_S)
+
+    with stage.consuming("moderator-1", "moderation", "reviews", hang):
+        assert has_begun.wait(TIMEOUT_S)
+        with stage.consuming("moderator-2", "moderation", "reviews"):
+            stage.expect("Group moderation has been rebalancing", "waits for client moderator-1 ")
+            may_finish.set()
+            stage.expect_gone("Group moderation")
+            assert any(event["event"] == "rebalanced" and (event["duration_ms"] or 0) >= 60_000 for event in stage.group("moderation")["timeline"])
+
+
 INCIDENTS = [
     poison_in_one_partition,
     poison_for_the_whole_group,
@@ -151,4 +212,7 @@ INCIDENTS = [
     abandoned_transaction,
     rebalance_storm,
     mismatched_assignor,
+    poison_after_a_transaction,
+    declared_delay,
+    blocked_rebalance,
 ]

@@ -118,7 +118,7 @@ def misspelled_topic(stage: Stage) -> None:
     with stage.consuming("cashier", "cashiers", "payments"):
         with stage.producing("checkout", "paymnets"):
             found = stage.expect("checkout .* auto-created topic paymnets, and may mean payments")
-        stage.shell(f"{found.commands[0]} paymnets payments; {found.commands[1]} --yes")
+        stage.shell(f"{found.commands[0]} paymnets payments; ottla topic delete paymnets --yes")
         stage.expect_gone("paymnets")
 
 

@@ -24,6 +24,7 @@ OLD_S = 1200
 @dataclass(frozen=True)
 class Finding:
     check: str
+    severity: str
     message: str
     remedy: str
 
@@ -37,14 +38,14 @@ class Stage:
         self.cluster = cluster
         self.findings: list[Finding] = []
         self.seen: set[Finding] = set()
-        # Patterns for the findings that have been staged. Any other is a false alarm. The machine's disk may really be almost full.
+        # Patterns for the findings that have been staged. Any other warning is a false alarm. The machine's disk may really be almost full.
         self.staged = [r"KafkaDiskFillsUp .* free \("]
         self.examinations = 0
 
     def examine(self) -> None:
         done = self.cluster.run_ottla("doctor", "-o", "json")
         if "items" in (answer := json.loads(done.stdout or "{}")):
-            self.findings = [Finding(item["check"], item["finding"], item["remedy"]) for item in answer["items"]]
+            self.findings = [Finding(item["check"], item["severity"], item["finding"], item["remedy"]) for item in answer["items"]]
             self.seen.update(self.findings)
             self.examinations += 1
 
@@ -62,7 +63,8 @@ class Stage:
         until(lambda: not self.matching(f"{pattern}|^Could not check"), TIMEOUT_S, f"no finding like {pattern}")
 
     def false_alarms(self) -> set[str]:
-        return {it.message for it in self.seen if not any(re.search(pattern, f"{it.check} {it.message}") for pattern in self.staged)}
+        warnings = (it for it in self.seen if it.severity != "note")
+        return {it.message for it in warnings if not any(re.search(pattern, f"{it.check} {it.message}") for pattern in self.staged)}
 
     def shell(self, command: str) -> str:
         """Runs a command as an operator would paste it."""

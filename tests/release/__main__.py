@@ -51,6 +51,7 @@ STEPS = [
     on_binary("publish", "tests/install.sh; exec tests/packaging/publish.sh"),
     *map(wide, ["kafka", "packages", "containers", "matrix", "legacy", "upgrade"]),
     module("incidents", "incidents"),
+    module("verdicts", "verdicts --seed $RANDOM"),
     module("routine-all", "routine"),
     # For the clients without TLS, which have left the full run by then.
     module("routine-recreate", "routine restart recreate --client rdkafka --client rskafka"),
