@@ -48,6 +48,8 @@ def connection_leak(stage: Stage) -> None:
         leak(40)
         assert "connection limit" in stage.expect("Broker 1 does not respond").remedy
         until(lambda: any("running out" in line and "audit" in line for line in stage.cluster.server_log(0).split("\n")), TIMEOUT_S, "the log names it")
+    waited = stage.expect("Brokers refused or delayed a connection", "max.connections")
+    assert "has the most" not in waited.message, "the leak has ended, so no client is to blame"
     stage.expect_gone("(?i:broker 1)")
 
 

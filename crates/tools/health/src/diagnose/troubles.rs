@@ -37,7 +37,7 @@ pub(super) fn evaluate(facts: &Facts) -> Vec<Finding> {
         facts.clients.iter().flat_map(|client| client.troubles.iter().map(move |it| (client, it)))
     {
         // Ottla's commands and console try what their user may not do, and show each error to that user.
-        if client.software.starts_with("ottla ") {
+        if is_ottla(client) {
             continue;
         }
         let cause = match trouble.reason {
@@ -68,6 +68,10 @@ pub(super) fn evaluate(facts: &Facts) -> Vec<Finding> {
         .filter_map(|it| it.evaluate(facts))
         .chain(created.filter_map(|it| it.misspelled(facts)))
         .collect()
+}
+
+fn is_ottla(client: &Client) -> bool {
+    client.software.starts_with("ottla ")
 }
 
 impl Incident<'_> {
@@ -212,9 +216,13 @@ impl Incident<'_> {
             self.times(),
             self.sum.detail
         );
-        let neighbours =
-            facts.clients.iter().filter(|it| it.identity.address == address && it.connections > 0);
-        if let Some(client) = neighbours.max_by_key(|it| it.connections) {
+        // At a limit of the whole broker, whoever has to wait is not the cause.
+        if !self.sum.detail.starts_with("the address") {
+            let remedy = "`ottla client list` shows who holds the connections. If they are all needed, raise the limit.";
+            return self.finding(checks::CLIENT_REFUSED, message).with_remedy(remedy);
+        }
+        let neighbours = facts.clients.iter().filter(|it| it.identity.address == address && !is_ottla(it));
+        if let Some(client) = neighbours.max_by_key(|it| it.connections).filter(|it| it.connections > 0) {
             let connections = counted(client.connections, "connection", "connections");
             message.push_str(&format!(
                 ". Of its clients, {} has the most: {connections}",
