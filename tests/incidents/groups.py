@@ -118,7 +118,8 @@ def abandoned_transaction(stage: Stage) -> None:
         found = stage.expect("Group reports has waited", r"ledger-0 for transaction sink-7 of client sink \(")
         # Its producer is connected, and within its timeout.
         assert found.severity == "note" and "terminate" not in found.remedy and "sink-7" in stage.shell(found.commands[0])
-        producer.close()
+        # Unlike close(), this leaves the transaction open.
+        del producer
         assert stage.expect("Group reports has waited", "not connected").severity == "warning"
         Producer(stage.settings("sink", transactional_id="sink-7")).init_transactions(TIMEOUT_S)
         stage.expect_gone("Group reports")

@@ -98,6 +98,8 @@ pub(super) struct History {
     /// The samples between which the offset last moved.
     pub(super) moved_after: i64,
     pub(super) moved_at: Option<i64>,
+    /// The time that the latest commit took for each offset. 0 if the consumer may have been idle meanwhile.
+    ms_per_offset: i64,
     /// When the offset last moved within a backlog.
     pub(super) busy_at: Option<i64>,
     /// Since when records remain and the offset has not moved.
@@ -172,6 +174,7 @@ impl History {
             active_at: None,
             moved_after: 0,
             moved_at: None,
+            ms_per_offset: 0,
             busy_at: None,
             waiting_since: None,
             departures: context.departures,
@@ -306,9 +309,15 @@ impl History {
         // The time for which a group had no members says nothing about their pace.
         let waited_ms = if context.has_consumer && !last.is_active() { 0 } else { last.waited_ms() };
         self.habits.commit_wait_ms = waited_ms.max(last.habits.commit_wait_ms / 2);
+        let was_behind = waited_ms > 0 || self.position < last.log.end;
+        let took_ms = if was_behind { waited_ms + now - last.time_ms } else { 0 };
+        self.ms_per_offset = took_ms / (self.position - last.position).max(1);
         // The first measure is an upper bound on the delay of the committed records, and the second a lower one.
         let may_be_overdue = last.goal.is_some_and(|goal| now - goal.time_ms > last.patience_ms());
-        if may_be_overdue || last.delay_ms() > last.patience_ms() / 2 {
+        // A first commit has no goal, and the wait for it inflates the patience.
+        let earlier = last.periods[0];
+        let is_in_backlog = self.position < earlier.end && now - earlier.time_ms > PATIENCE_MS;
+        if may_be_overdue || is_in_backlog || last.delay_ms() > last.patience_ms() / 2 {
             self.busy_at = Some(now);
         }
         let recent = last.periods[1];
@@ -362,6 +371,13 @@ impl History {
         self.active_at
             .zip(self.waiting_since)
             .is_some_and(|(active, since)| active - since > self.patience_ms())
+    }
+
+    /// Returns whether the consumer, at half its latest pace, would still be working on what it has fetched. KafkaJS processes a whole
+    /// response before it commits or fetches again, and has no poll interval that limits this.
+    pub(super) fn may_be_working(&self) -> bool {
+        let fetched = self.fetches().and_then(|it| it.end).map_or(0, |end| end - self.position);
+        self.waited_ms() < fetched.saturating_mul(2 * self.ms_per_offset)
     }
 
     /// Returns how long the group takes to reach a record after it has arrived, at least.

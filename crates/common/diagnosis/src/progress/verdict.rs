@@ -310,7 +310,7 @@ impl<'a> Verdicts<'a> {
     /// | advance | | reads | it commits rarely |
     /// | have every record | | fetched | it commits rarely |
     /// | have stopped | advance | left out | it delays records, unless it has committed younger ones |
-    /// | have stopped | stand still | halted | the same, or it is within its poll interval |
+    /// | have stopped | stand still | halted | the same, or it may still be working on its last poll |
     /// | are unknown | | unmatched | any of these |
     fn standstill(&self, case: Case<'_>) -> Option<Verdict> {
         let Case { partition, history, consumer, .. } = case;
@@ -336,7 +336,8 @@ impl<'a> Verdicts<'a> {
             Fetching::Stalled if others_advance => (Cause::LeftOut, !case.habits.is_exceeded_by(history)),
             Fetching::Stalled if consumer.is_fetching => (Cause::LeftOut, true),
             Fetching::Stalled => {
-                let may_be_polling = owner.is_some_and(|it| history.waited_ms() <= it.poll_interval_ms);
+                let may_be_polling = owner.is_some_and(|it| history.waited_ms() <= it.poll_interval_ms)
+                    || history.may_be_working();
                 (Cause::Halted, may_be_polling || !case.habits.is_exceeded_by(history))
             }
             Fetching::Unknown => (Cause::Unmatched, true),
