@@ -3,6 +3,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use protocol::messages::init_producer_id::InitProducerIdRequest;
 use serde_json::Value;
 use tempfile::TempDir;
 use testkit::requests::{EARLIEST, EARLIEST_LOCAL, LATEST, assigned_topic, with_configs};
@@ -108,6 +109,31 @@ fn restored_sole_replica_serves_its_backup_and_reports_the_loss() {
     assert_eq!(count(&mut restored.client(), 11), 11);
     assert_eq!(metric(&restored, "ottla_logs_missing_records"), 0);
     assert!(!doctor(&restored).contains("KafkaRecordsMissing"));
+}
+
+#[test]
+fn a_backup_that_is_restored_twice_never_issues_a_producer_id_again() {
+    let new_producer = |broker: &BrokerProcess| {
+        let request = InitProducerIdRequest { transactional_id: None, ..InitProducerIdRequest::default() };
+        let mut id = -1;
+        until("the broker has producer ids", || {
+            id = broker.connect().answer(&request, 4).producer_id;
+            id >= 0
+        });
+        id
+    };
+    let mut live = BrokerProcess::start(&[]);
+    let mut ids = vec![new_producer(&live)];
+    live.stop();
+    let backup = Backup::of(live.data_dir());
+    ids.push(new_producer(&live.restart()));
+    for _ in 0..2 {
+        let dir = tempfile::tempdir().unwrap();
+        backup.restore(dir.path());
+        let id = new_producer(&BrokerProcess::start_on(dir.path(), &[]));
+        assert!(!ids.contains(&id), "{id} is among {ids:?}");
+        ids.push(id);
+    }
 }
 
 fn doctor(broker: &BrokerProcess) -> String {

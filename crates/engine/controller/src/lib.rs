@@ -27,6 +27,7 @@ mod published;
 mod quorum;
 mod raft;
 mod replica_evidence;
+mod rewind;
 mod tenant_rules;
 #[cfg(test)]
 mod test_rules;

@@ -12,6 +12,7 @@ use crate::commands::{
 };
 use crate::fencing::{BrokerHeartbeat, Sessions, Transition};
 use crate::limits::check_node_lists;
+use crate::rewind::skip_producer_ids;
 
 /// The controller's view of a broker, returned for a heartbeat.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -37,7 +38,9 @@ impl Controller {
                 // Directly after the registration, so that the broker learns of both together.
                 let listing =
                     restored_cluster::on_registration(image, &broker, next_offset, self.options.is_copy);
-                decision.records.splice(1..1, listing);
+                let skip =
+                    listing.is_some().then(|| skip_producer_ids(image, (self.options.random)()).into());
+                decision.records.splice(1..1, listing.into_iter().chain(skip));
             }
             decision
         };

@@ -7,7 +7,7 @@
 //! term                         to the next generation, which locks out the old controllers (`generation`)
 //! metadata offset              broker epochs are offsets
 //! leader and partition epochs  partition logs may hold batches of later epochs; coordinator epochs are leader epochs
-//! next producer id             a reused id would make a new producer's batches look like duplicates
+//! next producer id             see `rewind`
 //! ```
 //!
 //! The result is a single snapshot far beyond the end of the log. Renaming it into place is the only step, so a crash leaves either
@@ -21,7 +21,6 @@ use std::sync::Arc;
 use metadata::{MetadataImage, MetadataRecord};
 use model::{BrokerId, Millis, Offset};
 use openraft::storage::{Snapshot, SnapshotMeta};
-use protocol::records::metadata::producer_ids_record::ProducerIdsRecord;
 use storage::fs::Fs;
 use storage::meta_properties::MetaProperties;
 
@@ -34,12 +33,14 @@ use super::log_store::METADATA_LOG_DIR;
 use super::members::{Members, key_of};
 use super::snapshot::{ImageSnapshot, SnapshotFiles, SnapshotId};
 use super::types::{ReplicaKey, StoredMembership, VoterInfo};
+use crate::rewind::skip_producer_ids;
 use crate::voters::{Voter, kraft_version};
 
 /// Upper bounds on what the lost entries can have consumed.
 const OFFSETS_SKIPPED: i64 = 100_000_000;
 const EPOCHS_SKIPPED: i32 = 100_000;
-const PRODUCER_IDS_SKIPPED: i64 = 1_000_000_000;
+/// No cluster issues this many producer ids in a millisecond, so two recoveries from one copy continue at different ids.
+const PRODUCER_IDS_PER_MS: u128 = 1_000;
 
 /// The metadata of a stopped controller, from which a new quorum can start.
 #[derive(Debug)]
@@ -134,13 +135,13 @@ pub(super) fn write_snapshot(
             last_log_id: Some(last),
             last_membership: StoredMembership::new(Some(last), members),
         },
-        snapshot: ImageSnapshot { image: Arc::new(skip_ahead(&state.image, Offset(offset))?), time },
+        snapshot: ImageSnapshot { image: Arc::new(skip_ahead(&state.image, Offset(offset), time)?), time },
     };
     files.store(id, &snapshot).map(drop)
 }
 
 /// Returns `image` at `offset`, with all epochs and the next producer id raised.
-fn skip_ahead(image: &MetadataImage, offset: Offset) -> io::Result<MetadataImage> {
+fn skip_ahead(image: &MetadataImage, offset: Offset, time: Millis) -> io::Result<MetadataImage> {
     let skip = |epoch: i32| epoch.checked_add(EPOCHS_SKIPPED).ok_or_else(|| exhausted("a partition's epoch"));
     let mut records: Vec<MetadataRecord> = image.records().collect();
     for record in &mut records {
@@ -149,8 +150,7 @@ fn skip_ahead(image: &MetadataImage, offset: Offset) -> io::Result<MetadataImage
             partition.partition_epoch = skip(partition.partition_epoch)?;
         }
     }
-    let next_producer_id = image.next_producer_id().saturating_add(PRODUCER_IDS_SKIPPED);
-    records.push(ProducerIdsRecord { broker_id: -1, next_producer_id, ..Default::default() }.into());
+    records.push(skip_producer_ids(image, u128::from(time.0.unsigned_abs()) * PRODUCER_IDS_PER_MS).into());
     let mut recovered = MetadataImage::new(Arc::clone(image.cluster_id()));
     recovered.apply(&records, offset).map_err(invalid)?;
     Ok(recovered)

@@ -364,6 +364,6 @@ async fn a_backup_restores_although_the_log_was_purged_while_it_was_copied() {
         image.topics().all(|topic| topic.partitions[0].leader_epoch.0 >= 100_000),
         "epochs are not reused"
     );
-    assert_eq!(controller.allocate_producer_ids(BrokerId(1), epoch).await, Ok(1_000_000_000));
+    assert!(controller.allocate_producer_ids(BrokerId(1), epoch).await.unwrap() >= 1_000_000_000);
     controller.shutdown().await;
 }
