@@ -177,6 +177,13 @@ impl LogCleaner {
         if !log.lock().ok()?.config().cleanup_policy.compact {
             return None;
         }
+        loop {
+            let step = log.lock().ok()?.prepare_cleaning();
+            // After an error, the segments before that one can still be compacted.
+            if step.inspect_err(|error| log.check_disk(error)).unwrap_or(true) {
+                break;
+            }
+        }
         let cleaned_up_to = log.dir().cleaned_up_to(log.partition());
         let high_watermark = log.high_watermark();
         let mut locked = log.lock().ok()?;

@@ -90,8 +90,22 @@ impl Log {
         Ok(is_overdue)
     }
 
+    /// Takes one short step to verify the ages that `min.compaction.lag.ms` applies to. Repeat it until it returns true, and release
+    /// the log's lock in between.
+    ///
+    /// # Errors
+    /// `Corrupt`, `Io`.
+    pub(crate) fn prepare_cleaning(&mut self) -> Result<bool, StorageError> {
+        let stored = self.stored.as_mut().filter(|_| self.config.min_compaction_lag_ms > 0);
+        let Some((_, sealed)) = stored.and_then(|it| it.segments.split_last_mut()) else { return Ok(true) };
+        match sealed.iter_mut().find(|it| !it.is_max_timestamp_verified() && it.damage.is_empty()) {
+            Some(segment) => segment.step_max_timestamp().map(|_| false),
+            None => Ok(true),
+        }
+    }
+
     /// Returns the log's compaction candidate, or `None` if it has no segments. `cleaned_up_to` comes from
-    /// the cleaner checkpoint.
+    /// the cleaner checkpoint. A segment whose age is not [verified](Self::prepare_cleaning) counts as too young.
     ///
     /// # Errors
     /// `Corrupt`, `Io`.
@@ -119,7 +133,11 @@ impl Log {
             facts.push(SegmentFacts {
                 base_offset: segment.base_offset,
                 bytes: segment.size,
-                max_timestamp: if min_lag > 0 { segment.cached_max_timestamp()? } else { -1 },
+                max_timestamp: match min_lag {
+                    ..=0 => -1,
+                    _ if segment.is_max_timestamp_verified() => segment.last_written()?.0,
+                    _ => i64::MAX,
+                },
                 first_timestamp: match max_lag {
                     i64::MAX => -1,
                     // A timestamp in the future, or none, must not postpone compaction.
