@@ -33,9 +33,11 @@ pub(super) struct RebuiltProducers {
 
 impl Log {
     /// Returns the first offset of the earliest transaction that has no marker below the high watermark.
+    ///
+    /// It may lie in remote storage, because a follower can learn of an upload before it has the markers that the leader had.
     pub fn first_unstable_offset(&mut self, high_watermark: Offset) -> Option<Offset> {
         let first = self.producers.first_unstable_offset(high_watermark);
-        first.map(|first| first.max(self.log_start_offset))
+        first.map(|first| first.max(self.earliest_offset()))
     }
 
     /// Returns the producer state, which tells whether a marker may be appended and which transactions are
