@@ -153,6 +153,8 @@ pub struct LogManager {
     placed: Mutex<Vec<LogPlacement>>,
     /// The future logs of partitions that are moving to another directory.
     futures: Mutex<HashMap<TopicPartition, Arc<FutureLog>>>,
+    /// The unique part of the next future log's name. It begins at a random value.
+    next_move_id: Mutex<u128>,
     /// The requested directories of logs that do not exist yet.
     preferred_dirs: Mutex<HashMap<TopicPartition, Arc<LogDir>>>,
     /// Deleted logs whose directories have not been renamed yet.
@@ -231,7 +233,7 @@ impl LogManager {
         journal_dir: Option<&Path>,
         take_over: &mut TakeOver<'_>,
     ) -> Result<Self, LogManagerError> {
-        let log_dir::Opened { fs, cluster_id, dirs, metadata_dir } =
+        let log_dir::Opened { fs, cluster_id, dirs, metadata_dir, first_move_id } =
             log_dir::open_all(fs, options, journal_dir, take_over)?;
         let reserves: BTreeMap<_, _> = dirs
             .iter()
@@ -266,6 +268,7 @@ impl LogManager {
             duplicates: Mutex::new(duplicates),
             placed,
             futures,
+            next_move_id: Mutex::new(first_move_id),
             preferred_dirs,
             deletions: Deletions::default(),
             deleted,

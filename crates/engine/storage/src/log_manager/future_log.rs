@@ -170,24 +170,11 @@ impl LogManager {
             );
             return Err(LogManagerError::Io { path: to.path().join(name), source });
         }
-        // Avoid a name whose `-delete` counterpart is still awaiting removal.
-        let is_free = |path: &Path| {
-            let replaced_dir_name = replaced_dir_name(path);
-            let in_any = self.dirs.iter().any(|dir| {
-                replaced_dir_name
-                    .as_ref()
-                    .is_some_and(|replaced_dir_name| self.fs.exists(&dir.path().join(replaced_dir_name)))
-            });
-            !in_any && !self.fs.exists(path)
-        };
-        let mut unique = to.id().as_u128();
-        loop {
-            let path = to.path().join(format!("{name}.{unique:032x}{FUTURE_SUFFIX}"));
-            if is_free(&path) {
-                return Ok(path);
-            }
-            unique = unique.wrapping_add(1);
-        }
+        // No name is used twice. A power cut can bring back the `-delete` directory of an earlier move, and with the same id startup
+        // would take this copy for complete.
+        let mut id = self.next_move_id.lock();
+        *id = id.wrapping_add(1);
+        Ok(to.path().join(format!("{name}.{:032x}{FUTURE_SUFFIX}", *id)))
     }
 
     /// Returns the future log of a partition that is moving.

@@ -22,6 +22,8 @@ pub(in crate::log_manager) struct Opened {
     pub(in crate::log_manager) dirs: Vec<Arc<LogDir>>,
     /// May be one of `dirs`.
     pub(in crate::log_manager) metadata_dir: Option<Arc<LogDir>>,
+    /// Random, so that no two processes give a future log the same name.
+    pub(in crate::log_manager) first_move_id: u128,
 }
 
 /// Locks all directories, determines the cluster ID, formats the unformatted directories, and reads them all.
@@ -100,7 +102,7 @@ pub(in crate::log_manager) fn open_all(
     if dirs.iter().all(|dir| dir.is_offline()) {
         return Err(LogManagerError::NoneOnline);
     }
-    Ok(Opened { fs: Arc::clone(fs) as _, cluster_id, dirs, metadata_dir })
+    Ok(Opened { fs: Arc::clone(fs) as _, cluster_id, dirs, metadata_dir, first_move_id: random.next_u128() })
 }
 
 /// A mismatch between the identity of a directory and its data.
