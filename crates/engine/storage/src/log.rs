@@ -306,6 +306,22 @@ impl Log {
         self.is_closed = true;
     }
 
+    /// Returns whether a change has failed halfway, so that the files do not match the state in memory.
+    pub(crate) fn has_failed(&self) -> bool {
+        self.failed
+    }
+
+    /// Runs a change of several steps. The log counts as failed unless all of them succeed.
+    fn all_or_fail<T>(
+        &mut self,
+        change: impl FnOnce(&mut Self) -> Result<T, StorageError>,
+    ) -> Result<T, StorageError> {
+        let failed_before = std::mem::replace(&mut self.failed, true);
+        let result = change(self)?;
+        self.failed = failed_before;
+        Ok(result)
+    }
+
     fn check_open(&self) -> Result<(), StorageError> {
         if self.is_closed { Err(StorageError::Closed { partition: self.partition.clone() }) } else { Ok(()) }
     }

@@ -364,29 +364,33 @@ impl Log {
     /// `Io`. The log must be reopened.
     pub fn restart_after_remote_log(&mut self, start: TieredStart, now: Millis) -> Result<(), StorageError> {
         let at = start.local_log_start_offset;
-        self.truncate_fully_and_start_at(at, now)?;
-        self.tiered = Some(Tiered::beginning_at(start.log_start_offset));
-        self.epochs = start.epochs;
-        self.epochs.truncate_from_end(at);
-        self.epochs.truncate_from_start(start.log_start_offset);
+        self.check_open()?;
+        self.all_or_fail(|log| {
+            log.truncate_fully_and_start_at(at, now)?;
+            log.tiered = Some(Tiered::beginning_at(start.log_start_offset));
+            let mut epochs = start.epochs;
+            epochs.truncate_from_start(start.log_start_offset);
+            log.start_with_epochs(epochs)?;
+            log.start_with_producers(start.producers)
+        })
+    }
+
+    /// Gives an empty log the epochs that precede it.
+    fn start_with_epochs(&mut self, epochs: LeaderEpochCache) -> Result<(), StorageError> {
+        self.epochs = epochs;
+        self.epochs.truncate_from_end(self.log_end_offset);
         if let Some(stored) = &mut self.stored {
             stored.epochs_changed = true;
         }
-        self.store_epochs()?;
-        self.start_with_producers(start.producers)
+        self.store_epochs()
     }
 
     /// Truncates to an offset below the local log start offset, which discards all local segments.
     pub(crate) fn truncate_before_start(&mut self, offset: Offset) -> Result<Offset, StorageError> {
         let now = self.stored.as_ref().map_or(Millis(0), |stored| stored.active().created);
-        let mut epochs = self.epochs.clone();
-        epochs.truncate_from_end(offset);
+        let epochs = self.epochs.clone();
         self.truncate_fully_and_start_at(offset, now)?;
-        self.epochs = epochs;
-        if let Some(stored) = &mut self.stored {
-            stored.epochs_changed = true;
-        }
-        self.store_epochs()?;
+        self.start_with_epochs(epochs)?;
         Ok(offset)
     }
 }

@@ -36,10 +36,10 @@ impl Log {
         // This can fail on a damaged batch, so it comes first. After the cut, a retry would find nothing to do, and the
         // producer state would still have the removed batches.
         let producers = self.rebuild_producers(end)?;
-        let failed_before = std::mem::replace(&mut self.failed, true);
-        self.truncate_segments(offset)?;
-        self.replace_producers(producers)?;
-        self.failed = failed_before;
+        self.all_or_fail(|log| {
+            log.truncate_segments(offset)?;
+            log.replace_producers(producers)
+        })?;
         self.log_end_offset = end;
         self.truncate_gaps();
         self.forget_copies_from(end);
@@ -143,7 +143,10 @@ impl Log {
     /// `Io`. The log must be reopened.
     pub fn truncate_fully_and_start_at(&mut self, offset: Offset, now: Millis) -> Result<(), StorageError> {
         self.check_open()?;
-        let failed_before = std::mem::replace(&mut self.failed, true);
+        self.all_or_fail(|log| log.replace_segments_by_empty(offset, now))
+    }
+
+    fn replace_segments_by_empty(&mut self, offset: Offset, now: Millis) -> Result<(), StorageError> {
         let mut had_records = false;
         if let Some(mut stored) = self.stored.take() {
             stored.forget_zeros();
@@ -175,7 +178,6 @@ impl Log {
         if had_records {
             self.sync_dir()?;
         }
-        self.failed = failed_before;
         Ok(())
     }
 

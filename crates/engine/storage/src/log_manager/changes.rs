@@ -60,8 +60,7 @@ impl ManagedLog {
         let truncate = || {
             self.limit_high_watermark(end);
             self.log_start_written(self.durable_start(end));
-            let mut log = self.lock().map_err(gone)?;
-            Exemption::Truncating.run(|| log.truncate_to(offset))
+            self.change(|log| Exemption::Truncating.run(|| log.truncate_to(offset)))
         };
         let truncated = if is_shortened && Offset(0) < start && end <= start {
             // Only deleted records remain. The new ones start at `end`, which may lie below the checkpointed start.
@@ -149,11 +148,26 @@ impl ManagedLog {
     ) -> Result<T, StorageError> {
         self.limit_high_watermark(start);
         self.log_start_written(start);
+        self.change(|log| {
+            let result = replace(log);
+            // Recovery discards a first segment after `start` until the recovery point reaches it.
+            log.note_remote_gap();
+            result.and_then(|result| log.sync_files().map(|()| result))
+        })
+    }
+
+    /// Runs a change of the log's files. If it fails halfway, the directory goes offline: no checkpoint may then describe the log, and
+    /// only recovery can tell what it holds.
+    fn change<T>(&self, change: impl FnOnce(&mut Log) -> Result<T, StorageError>) -> Result<T, StorageError> {
         let mut log = self.lock().map_err(gone)?;
-        let result = replace(&mut log);
-        // Recovery discards a first segment after `start` until the recovery point reaches it.
-        log.note_remote_gap();
-        result.and_then(|result| log.sync_files().map(|()| result))
+        let result = change(&mut log);
+        let has_failed = log.has_failed();
+        drop(log);
+        if let Some(error) = result.as_ref().err().filter(|_| has_failed) {
+            let reason = format!("a change of {} failed halfway: {error}", self.partition());
+            self.dir().take_offline(&std::io::Error::other(reason));
+        }
+        result
     }
 
     /// Durably checkpoints the start offsets of these logs, with one write per log directory. Blocks on disk I/O.
