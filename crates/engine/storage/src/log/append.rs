@@ -501,30 +501,47 @@ impl Log {
         self.store_snapshot(base_offset)?;
         let purged_at = self.is_active_segment_deleted().then_some(now);
         let Some(stored) = &mut self.stored else { return Ok(()) };
+        // Sealing needs space, so it comes before the new file exists.
+        stored.seal_active(base_offset)?;
         let segment = Segment::new(&self.location, base_offset, now);
-        let new_len = segment.create_file_of(self.config.file_bytes())?;
-        stored.forget_zeros();
-        let file_len = stored.file_len;
-        let active = stored.active_mut();
-        if active.size == 0 {
+        let created = segment.create_file_of(self.config.file_bytes()).and_then(|new_len| {
             // An empty segment is replaced rather than kept.
-            active.remove()?;
-            stored.segments.pop();
-        } else {
-            let mut files = active.seal()?;
-            let file = active.file()?;
-            if file_len > active.size {
-                file.set_len(active.size).map_err(|error| StorageError::io(&active.path(), error))?;
+            if stored.active().size == 0 {
+                stored.active().remove()?;
+                stored.segments.pop();
             }
-            files.push(file);
-            files.into_iter().for_each(|file| stored.unsynced.file(base_offset, file));
-        }
+            Ok(new_len)
+        });
+        // Appends may continue past `base_offset` in the old segment, and recovery would take the new file for the rest of the log.
+        let new_len = created.inspect_err(|_| self.failed |= segment.remove().is_err())?;
         stored.segments.push(segment);
         stored.unsynced.dir(base_offset);
         stored.forget_recent();
         stored.held = None;
         stored.file_len = new_len;
         stored.purged_at = purged_at;
+        Ok(())
+    }
+}
+
+impl Stored {
+    /// Completes the active segment's indexes and cuts off its padding. It can still be appended to.
+    fn seal_active(&mut self, end: Offset) -> Result<(), StorageError> {
+        self.forget_zeros();
+        let file_len = self.file_len;
+        let active = self.active_mut();
+        let size = active.size;
+        if size == 0 {
+            return Ok(());
+        }
+        let mut files = active.seal()?;
+        let file = active.file()?;
+        if file_len > size {
+            file.set_len(size).map_err(|error| StorageError::io(&active.path(), error))?;
+        }
+        self.file_len = size;
+        files.push(file);
+        files.into_iter().for_each(|file| self.unsynced.file(end, file));
         Ok(())
     }
 }
