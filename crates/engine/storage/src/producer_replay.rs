@@ -1,8 +1,10 @@
 //! Derives producer state from a log's batches, on append and after a truncation or restart.
 
+use std::ops::Range;
+
 use model::batch::BatchHeader;
 use model::batch::check_crc;
-use model::{EndTxnMarker, Millis, Offset, TransactionMarker};
+use model::{EndTxnMarker, Millis, Offset, ProducerId, TransactionMarker};
 
 use crate::error::StorageError;
 use crate::fs::mapped_reads::inspect;
@@ -83,6 +85,41 @@ pub(crate) fn remember_batches(
         headers.iter().rev().flatten().for_each(|header| producers.remember(header));
     }
     Ok(())
+}
+
+/// Closes the transactions that are open in the snapshot at `snapshot_offset`, but have no batch left before it. Compaction may have
+/// removed their markers, and a replay would then keep them open for good. A later batch of one opens it again.
+pub(crate) fn forget_emptied_transactions(
+    segments: &[Segment],
+    snapshot_offset: Offset,
+    producers: &mut ProducerState,
+) -> Result<(), StorageError> {
+    let open = producers.entries().filter_map(|it| Some((it.producer_id, it.current_txn_first_offset?)));
+    for (producer_id, first_offset) in open.collect::<Vec<_>>() {
+        if !has_batch_of(segments, producer_id, first_offset..snapshot_offset)? {
+            producers.forget_open_transaction(producer_id);
+        }
+    }
+    Ok(())
+}
+
+fn has_batch_of(
+    segments: &[Segment],
+    producer_id: ProducerId,
+    offsets: Range<Offset>,
+) -> Result<bool, StorageError> {
+    let first = segments.partition_point(|segment| segment.base_offset <= offsets.start).saturating_sub(1);
+    for segment in segments.iter().skip(first).take_while(|segment| segment.base_offset < offsets.end) {
+        let Some(start) = segment.find(offsets.start.max(segment.base_offset))? else { continue };
+        let (file, path) = (segment.file()?, segment.path());
+        let mut scan = segment.scan(&*file, &path, start.position, segment.size);
+        while let Some((_, header)) = scan.next()?.filter(|(_, it)| it.base_offset < offsets.end) {
+            if header.producer_id == producer_id {
+                return Ok(true);
+            }
+        }
+    }
+    Ok(false)
 }
 
 /// Returns the first offset of the earliest transaction that is open at `offset`, or `offset` if there is none.

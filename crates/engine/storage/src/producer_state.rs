@@ -345,6 +345,14 @@ impl ProducerState {
         Some(first_offset)
     }
 
+    /// Ends the producer's transaction without an outcome. Only for one that has no record in the log.
+    pub(crate) fn forget_open_transaction(&mut self, producer_id: ProducerId) {
+        let entry = self.producers.get_mut(&producer_id);
+        if let Some(first_offset) = entry.and_then(|it| it.current_txn_first_offset.take()) {
+            self.open_transactions.remove(&first_offset);
+        }
+    }
+
     /// Returns whether the producer has an open transaction in this epoch.
     #[must_use]
     pub fn has_open_transaction(&self, producer_id: ProducerId, epoch: ProducerEpoch) -> bool {

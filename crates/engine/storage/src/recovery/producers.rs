@@ -9,7 +9,7 @@ use super::{Method, Recovery};
 use crate::error::StorageError;
 use crate::fs::{File, Open};
 use crate::location::SNAPSHOT_SUFFIX;
-use crate::producer_replay::{remember_batches, replay};
+use crate::producer_replay::{forget_emptied_transactions, remember_batches, replay};
 use crate::producer_snapshots::{load_snapshot, load_snapshot_up_to, remove_snapshots, write_snapshot};
 use crate::producer_state::ProducerState;
 use crate::producer_state::expiry::{Appended, RESENT_WITHIN_MS};
@@ -36,6 +36,11 @@ impl Recovery<'_> {
         producers.remove_expired(self.now, self.config.producer_id_expiration_ms);
         let since = Millis(self.now.0.saturating_sub(RESENT_WITHIN_MS));
         remember_batches(segments, from, &mut producers, since)?;
+        let replays_sealed = segments.last().is_some_and(|active| active.base_offset > from);
+        let has_all_batches = self.config.tiered.is_none() && segments.iter().all(|it| it.damage.is_empty());
+        if replays_sealed && has_all_batches {
+            forget_emptied_transactions(segments, from, &mut producers)?;
+        }
         let mut snapshot_offset = from;
         let first_unseen =
             segments.iter().flat_map(|it| &it.damage).find(|it| it.to > from).map(|it| it.from);
