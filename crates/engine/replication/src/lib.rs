@@ -9,6 +9,8 @@ pub mod fetcher;
 pub mod follower;
 pub mod isr;
 pub mod leader;
+#[cfg(test)]
+mod log_model;
 pub mod partition;
 #[cfg(test)]
 mod power_cuts;

@@ -56,6 +56,8 @@ pub use error::PartitionError;
 pub use following::LeaderOffsets;
 use isr_changes::IsrChanges;
 pub use moving::Copied;
+#[cfg(test)]
+pub(crate) use moving::copy_round;
 use open::OpenPartition;
 use read::offsets;
 pub use read::{FetchIsolation, PartitionOffsets, PartitionRead, ReadRequest};

@@ -93,7 +93,7 @@ impl Partition {
     }
 }
 
-fn copy_round(
+pub(crate) fn copy_round(
     log: &ManagedLog,
     future: &FutureLog,
     max_bytes: usize,

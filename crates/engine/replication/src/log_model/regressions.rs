@@ -1,0 +1,189 @@
+//! Scripts that the model has found, shrunk.
+
+use super::run;
+use super::script::Policy::*;
+use super::script::Role::*;
+use super::script::Setting::*;
+use super::script::Step::{self, *};
+use super::script::Stop::*;
+use super::script::Timestamps::*;
+use super::script::{DAY_MS, Topic};
+
+fn write(producer: i64, commits: bool, dice: u8) -> Step {
+    Write { producer, commits, dice }
+}
+
+#[test]
+fn a_follower_waits_for_the_marker_of_a_transaction_in_remote_storage() {
+    let steps = [
+        write(1, false, 104),
+        write(1, false, 117),
+        write(2, false, 250),
+        End(1),
+        write(3, false, 204),
+        End(2),
+        Commit { alone: true },
+        Fetch(100_000),
+        Upload,
+        Fetch(1),
+        Retention(Follower),
+    ];
+    run(Topic { policy: Tiered, timestamps: Missing, segment_bytes: 400 }, &steps);
+}
+
+#[test]
+fn the_minimum_lag_protects_records_without_timestamps() {
+    let steps = [
+        write(4, true, 96),
+        write(4, true, 161),
+        write(0, true, 51),
+        Commit { alone: true },
+        Set(MinLagMs(3_600_000)),
+        Compaction(Leader),
+    ];
+    run(Topic { policy: CompactAndDelete, timestamps: Missing, segment_bytes: 200 }, &steps);
+}
+
+#[test]
+fn a_truncation_that_fails_halfway_is_not_read() {
+    let steps = [
+        write(1, false, 55),
+        End(1),
+        write(4, false, 239),
+        write(2, true, 225),
+        Restart(Leader, Clean),
+        End(2),
+        write(2, false, 75),
+        write(4, true, 89),
+        write(1, true, 209),
+        write(2, true, 77),
+        write(0, true, 121),
+        write(0, false, 189),
+        Settle,
+        End(1),
+        write(1, false, 99),
+        FailWithin(Leader, 0),
+        Failover,
+        Fetch(100_000),
+    ];
+    run(Topic { policy: Delete, timestamps: Missing, segment_bytes: 400 }, &steps);
+}
+
+/// The power cut brings back the original of the first move, whose name once marked the third move as complete.
+#[test]
+fn a_power_cut_does_not_replace_a_log_by_a_partial_copy() {
+    let steps = [
+        write(2, false, 144),
+        write(3, true, 100),
+        End(2),
+        write(1, false, 73),
+        write(0, true, 154),
+        Settle,
+        Move(Leader),
+        Move(Leader),
+        End(1),
+        Failover,
+        Maintain(Follower),
+        Copy(Follower),
+        LoseFile { stop: PowerCut(116), pick: 88, is_removed: true },
+    ];
+    run(Topic { policy: CompactAndDelete, timestamps: Ordered, segment_bytes: 400 }, &steps);
+}
+
+/// The transaction is open where the follower starts, so only the snapshot from the bucket lets it index the abort.
+#[test]
+fn a_follower_that_starts_after_the_bucket_on_a_full_disk_knows_the_open_transactions() {
+    for writes in 0..8 {
+        let before = [
+            write(0, false, 2),
+            write(4, true, 2),
+            write(4, true, 2),
+            End(0),
+            Commit { alone: true },
+            Upload,
+            Retention(Leader),
+        ];
+        let after = [
+            Fetch(1),
+            Maintain(Follower),
+            Flush(Follower),
+            Maintain(Follower),
+            Restart(Follower, Kill),
+            Settle,
+        ];
+        let steps = [&before[..], &[FailWithin(Follower, writes)], &after].concat();
+        run(Topic { policy: Tiered, timestamps: Ordered, segment_bytes: 200 }, &steps);
+    }
+}
+
+#[test]
+fn a_roll_that_fails_leaves_no_segment_behind() {
+    let steps = [
+        write(4, false, 222),
+        Fetch(300),
+        write(0, true, 95),
+        write(4, true, 215),
+        write(4, true, 136),
+        Upload,
+        Restart(Leader, PowerCut(128)),
+        Maintain(Follower),
+        Fetch(1),
+        Fetch(1),
+        FailWithin(Follower, 1),
+        Fetch(1),
+        End(0),
+        Commit { alone: true },
+        Upload,
+        Retention(Leader),
+        Fetch(100_000),
+        Restart(Follower, Clean),
+    ];
+    run(Topic { policy: Tiered, timestamps: Unordered, segment_bytes: 200 }, &steps);
+}
+
+/// The large batch needs a roll, which fails. The small ones still fit into the old segment.
+#[test]
+fn records_after_a_failed_roll_survive_a_restart() {
+    for (writes, stop) in (0..4).flat_map(|writes| [(writes, Clean), (writes, Kill)]) {
+        let steps = [
+            write(4, true, 2),
+            write(4, true, 0),
+            Settle,
+            FailWithin(Leader, writes),
+            write(4, true, 2),
+            write(4, true, 3),
+            Settle,
+            Restart(Leader, stop),
+        ];
+        run(Topic { policy: Delete, timestamps: Ordered, segment_bytes: 250 }, &steps);
+    }
+}
+
+/// The snapshot at the log's start has a transaction open, whose records are deleted and whose marker compaction has removed.
+#[test]
+fn a_restored_log_does_not_wait_for_a_marker_that_was_compacted() {
+    let fill = [write(4, true, 2), write(4, true, 2), write(4, true, 2), Settle];
+    let compact = [Pass(2 * DAY_MS), ExpireProducers(Follower), Compaction(Follower)];
+    let delete = [
+        write(0, true, 2),
+        write(4, true, 2),
+        write(4, true, 2),
+        Settle,
+        DeleteRecords(255),
+        Settle,
+        Maintain(Follower),
+    ];
+    let steps = [
+        &delete[..],
+        &[End(0)],
+        &fill,
+        &compact,
+        &fill,
+        &compact,
+        &fill,
+        &compact,
+        &[Backup(Follower), Restore, Settle],
+    ]
+    .concat();
+    run(Topic { policy: Compact, timestamps: Ordered, segment_bytes: 200 }, &steps);
+}
