@@ -178,6 +178,15 @@ fn an_error_of_the_controller_is_reported_with_client_request_and_message() {
 }
 
 #[test]
+fn an_http_request_is_not_taken_for_a_large_frame() {
+    let fixture = Fixture::new(&[]);
+    let mut connection = TcpStream::connect(fixture.broker.address()).unwrap();
+    connection.write_all(b"GET / HTTP/1.1\r\n\r\n").unwrap();
+    let trouble = await_trouble(&fixture, "disconnected");
+    assert!(trouble["detail"].as_str().unwrap().contains("HTTP"), "{trouble}");
+}
+
+#[test]
 fn a_disconnection_for_a_limit_names_its_setting() {
     let fixture = Fixture::new(&["socket.request.max.bytes=100000", "max.connections.per.ip=8"]);
     let mut connection = TcpStream::connect(fixture.broker.address()).unwrap();

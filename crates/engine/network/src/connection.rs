@@ -178,6 +178,12 @@ pub async fn serve(
     };
     match &end {
         Err(End::Refused(cause)) => service.closed(cause),
+        // The first bytes of `GET /` or `POST /` are no size that a higher limit should admit.
+        Err(End::Frame(FrameError::Size { size, .. }))
+            if size.to_be_bytes()[..3].iter().all(u8::is_ascii_uppercase) =>
+        {
+            service.closed("it sent text, such as an HTTP request, to a Kafka listener");
+        }
         Err(End::Frame(error @ FrameError::Size { .. })) if !is_tls => {
             service.closed(&format!("{error} (socket.request.max.bytes)"));
         }

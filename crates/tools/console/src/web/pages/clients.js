@@ -45,7 +45,7 @@ const COLUMNS = [
 const FOLDED_MIN = 3;
 
 /**
- * Joins the clients of one host and user whose ids differ only in a trailing number, because libraries number their instances.
+ * Joins the clients with the same host, user, library and groups whose ids differ only in a trailing number, because libraries number their instances.
  * @param {Client[]} all
  * @returns {Client[]}
  */
@@ -53,7 +53,7 @@ function fold(all) {
   /** @type {Map<string, Client[]>} */
   const applications = new Map();
   for (const row of all) {
-    const key = JSON.stringify([row.host, row.user, stem(row)]);
+    const key = JSON.stringify([row.host, row.user, row.software, row.groups.toSorted(), stem(row)]);
     if (!applications.has(key)) applications.set(key, []);
     applications.get(key).push(row);
   }
