@@ -222,7 +222,7 @@ checks! {
     STRAY_LOGS = "KafkaStrayLogs", Warning, Disks,
         "Run `ottla broker strays ID --delete`. It deletes only logs whose records the cluster has, and lists the others.";
     DISK_FULL = "KafkaDiskRefusesRecords", Critical, Disks,
-        "Enlarge the volume, or free space with `ottla topic trim TOPIC --before '7d ago'`. Writes resume without a restart.",
+        "Enlarge the volume, or run `ottla topic trim TOPIC --before '7d ago'`, which deletes the older records. Writes resume without a restart.",
         alert(
             "ottla_log_dir_refuses_records > 0",
             "0m",

@@ -186,7 +186,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.log_dir }} of {{ $labels.instance }} is full or read-only"
-          action: "Enlarge the volume, or free space with `ottla topic trim TOPIC --before '7d ago'`. Writes resume without a restart."
+          action: "Enlarge the volume, or run `ottla topic trim TOPIC --before '7d ago'`, which deletes the older records. Writes resume without a restart."
       - alert: KafkaDiskStalled
         expr: "ottla_log_dir_stalled > 0"
         for: 1m
