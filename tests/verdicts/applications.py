@@ -3,6 +3,7 @@
 import random
 from collections.abc import Callable
 from dataclasses import asdict, dataclass, field, replace
+from itertools import pairwise
 
 LIBRARIES = ["java", "librdkafka", "kafkajs", "franz-go", "kafka-python"]
 HAS_CONSUMER_PROTOCOL = {"java", "librdkafka", "franz-go"}
@@ -136,7 +137,7 @@ def deployments(app: Application, rng: random.Random) -> None:
     app.members = [
         replace(first, client=first.client if shared else f"{first.client}-{number}", start_ms=start + 2000, stop_ms=stop)
         for number, times in enumerate(ends)
-        for start, stop in zip(times, times[1:], strict=False)
+        for start, stop in pairwise(times)
     ]
 
 

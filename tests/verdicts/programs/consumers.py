@@ -127,7 +127,7 @@ class KafkaPython:
 
 class Program:
     def __init__(self, library: str, bootstrap: str, member: dict[str, str]) -> None:
-        self.library = {"librdkafka": Confluent, "kafka-python": KafkaPython}[library]
+        self.library = Confluent if library == "librdkafka" else KafkaPython
         self.bootstrap = bootstrap
         self.member = member
         self.started = time.monotonic()
