@@ -7,6 +7,7 @@
 use std::fmt;
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use metadata::{
     ConfigResource, ELIGIBLE_LEADER_REPLICAS_VERSION, FeatureLevels, METADATA_VERSION, MetadataImage,
@@ -38,6 +39,7 @@ use crate::partition_change::image_with;
 use crate::published::Published;
 use crate::quorum::{BoxFuture, QuorumOptions};
 use crate::raft::{NodeOptions, RaftError, RaftNode, SnapshotOptions, voter_directory};
+use crate::rewind::skip_producer_ids;
 use crate::tenant_rules::TenantRules;
 
 /// A forward step of the wall clock shortens the time in which a deleted topic can be undeleted only after it has lasted this long,
@@ -97,6 +99,8 @@ pub struct Controller {
     /// The broker sessions, with the term of this node's leadership that they belong to.
     sessions: Mutex<Option<(LeaderEpoch, Sessions)>>,
     observers: Observers,
+    /// Whether this process has allocated a block of producer ids.
+    has_issued_ids: AtomicBool,
     pub measured: ControllerStats,
     log_survey: Mutex<LogSurvey>,
 }
@@ -168,6 +172,7 @@ impl Controller {
             ordinary_queue: Semaphore::new(1),
             sessions: Mutex::new(None),
             observers: Observers::default(),
+            has_issued_ids: AtomicBool::new(false),
             measured: ControllerStats::default(),
             log_survey: Mutex::default(),
         });
@@ -469,7 +474,20 @@ impl Controller {
         broker_id: BrokerId,
         broker_epoch: BrokerEpoch,
     ) -> Result<i64, ApiError> {
-        self.urgent_command(|image| allocate_producer_ids::decide(image, broker_id, broker_epoch)).await?
+        // A controller can be restored while its brokers keep running, and then none registers with copied data.
+        let may_be_rewound = self.options.is_copy && !self.has_issued_ids.load(Ordering::Relaxed);
+        let decide = |image: &MetadataImage| {
+            let skip = may_be_rewound.then(|| skip_producer_ids(image, (self.options.random)()));
+            allocate_producer_ids::decide(
+                image,
+                broker_id,
+                broker_epoch,
+                skip.map_or(0, |it| it.next_producer_id),
+            )
+        };
+        let first = self.urgent_command(decide).await??;
+        self.has_issued_ids.store(true, Ordering::Relaxed);
+        Ok(first)
     }
 
     /// Stops the quorum node and closes the metadata log. Another controller, if there is one, takes over

@@ -6,11 +6,12 @@ use protocol::records::metadata::producer_ids_record::ProducerIdsRecord;
 
 use crate::decision::Decision;
 
-/// The response is the first id of the block.
+/// The response is the first id of the block, which is at least `first_min`.
 pub(crate) fn decide(
     image: &MetadataImage,
     broker_id: BrokerId,
     broker_epoch: BrokerEpoch,
+    first_min: i64,
 ) -> Decision<Result<i64, ApiError>> {
     let refused = |code: ErrorCode| Decision { records: Vec::new(), answer: Err(code.into()) };
     match image.broker(broker_id) {
@@ -19,7 +20,7 @@ pub(crate) fn decide(
         None if !image.is_leaving(broker_id) => return refused(ErrorCode::BrokerIdNotRegistered),
         _ => {}
     }
-    let first = image.next_producer_id();
+    let first = image.next_producer_id().max(first_min);
     let Some(next_producer_id) = first.checked_add(PRODUCER_ID_BLOCK_SIZE) else {
         return refused(ErrorCode::UnknownServerError);
     };

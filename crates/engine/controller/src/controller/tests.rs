@@ -63,6 +63,19 @@ async fn start_with(
     (controller, seen, epoch)
 }
 
+#[tokio::test]
+async fn a_restored_controller_skips_producer_ids_once_for_brokers_that_kept_running() {
+    let dir = tempfile::tempdir().unwrap();
+    let (controller, _, epoch) = start(dir.path()).await;
+    controller.shutdown().await;
+    let options = ControllerOptions { is_copy: true, ..options(Arc::new(RealFs::default()), dir.path()) };
+    let controller = Controller::start(options, Arc::new(RecordingPublisher::default())).await.unwrap();
+    let first = controller.allocate_producer_ids(BrokerId(1), epoch).await.unwrap();
+    assert!(first >= 1_000_000_000, "{first}");
+    assert_eq!(controller.allocate_producer_ids(BrokerId(1), epoch).await, Ok(first + 1_000));
+    controller.shutdown().await;
+}
+
 fn options(fs: Arc<dyn Fs>, dir: &Path) -> ControllerOptions {
     ControllerOptions {
         node_id: BrokerId(1),

@@ -191,7 +191,7 @@ fn a_broker_is_removed_only_when_it_is_empty_and_stays_out_until_that_is_cancell
     assert_eq!(world.register(&broker(1, 50, None)).unwrap_err().code, ErrorCode::BrokerIdNotRegistered);
     assert!(change_node_state::check_new_voter(&world.image, &voter(1, 1)).is_err());
     let allocates =
-        |id| allocate_producer_ids::decide(&world.image, BrokerId(id), BrokerEpoch(-1)).answer.is_ok();
+        |id| allocate_producer_ids::decide(&world.image, BrokerId(id), BrokerEpoch(-1), 0).answer.is_ok();
     assert_eq!([1, 2, 9].map(allocates), [true, false, false]);
     world.change(CancelDecommission, &[1]);
     world.register(&broker(1, 50, None)).unwrap();
