@@ -13,6 +13,7 @@ use protocol::messages::describe_groups::{DescribeGroupsRequest, DescribedGroupM
 use protocol::messages::share_group_describe::ShareGroupDescribeRequest;
 use protocol::messages::streams_group_describe::{self as streams, StreamsGroupDescribeRequest};
 use serde_json::{Value, json};
+use tokio::sync::Semaphore;
 
 use super::share_groups;
 use crate::answer::{Failure, Page, refused};
@@ -24,7 +25,11 @@ use crate::recorded::{lag_curve, lag_history};
 use crate::topology::Topology;
 use crate::user::User;
 
+/// The list is built for one request at a time, so that its memory does not grow with the number of open tabs.
+static BUILDING_LIST: Semaphore = Semaphore::const_new(1);
+
 pub(crate) async fn page(user: &Arc<User>) -> Result<Page, Failure> {
+    let _building = BUILDING_LIST.acquire().await;
     let mut missing = Missing::default();
     let topology = Topology::of_all(user).await?;
     let listed = groups(user, &topology.brokers, &mut missing).await;
