@@ -16,7 +16,7 @@ use serde::{Deserialize, Serialize};
 use super::unread;
 use crate::lag::{local_replica, wait_for};
 
-/// The Diagnostics section between brokers. Each name is a [`Query`] in JSON, and the body lists an [`Inspection`] for each.
+/// The Diagnostics section between brokers. Each name is a `Query` in JSON, and the body lists an [`Inspection`] for each.
 pub const INSPECTION_SECTION: &str = "inspections";
 
 /// A round asks no more, so further queries are ignored.
