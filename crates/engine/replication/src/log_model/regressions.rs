@@ -187,3 +187,20 @@ fn a_restored_log_does_not_wait_for_a_marker_that_was_compacted() {
     .concat();
     run(Topic { policy: Compact, timestamps: Ordered, segment_bytes: 200 }, &steps);
 }
+
+#[test]
+fn a_follower_that_stops_while_it_starts_after_the_bucket_knows_the_open_transactions() {
+    for (changes, stop) in (0..24).flat_map(|changes| [(changes, Kill), (changes, PowerCut(7))]) {
+        let before = [
+            write(1, false, 122),
+            write(4, false, 47),
+            End(1),
+            Backup(Follower),
+            Settle,
+            Upload,
+            Retention(Leader),
+        ];
+        let steps = [&before[..], &[Restore, StopWithin(Follower, stop, changes), Settle]].concat();
+        run(Topic { policy: Tiered, timestamps: Ordered, segment_bytes: 200 }, &steps);
+    }
+}

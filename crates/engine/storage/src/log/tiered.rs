@@ -366,12 +366,11 @@ impl Log {
         let at = start.local_log_start_offset;
         self.check_open()?;
         self.all_or_fail(|log| {
-            log.truncate_fully_and_start_at(at, now)?;
+            log.replace_segments_by_empty(at, Some(start.producers), now)?;
             log.tiered = Some(Tiered::beginning_at(start.log_start_offset));
             let mut epochs = start.epochs;
             epochs.truncate_from_start(start.log_start_offset);
-            log.start_with_epochs(epochs)?;
-            log.start_with_producers(start.producers)
+            log.start_with_epochs(epochs)
         })
     }
 

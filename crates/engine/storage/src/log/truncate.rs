@@ -6,6 +6,8 @@ use model::{Millis, Offset};
 
 use super::{Log, StorageError};
 use crate::fs::serving::run_blocking;
+use crate::producer_snapshots::write_snapshot;
+use crate::producer_state::ProducerState;
 use crate::summary::Digest;
 
 impl Log {
@@ -143,10 +145,16 @@ impl Log {
     /// `Io`. The log must be reopened.
     pub fn truncate_fully_and_start_at(&mut self, offset: Offset, now: Millis) -> Result<(), StorageError> {
         self.check_open()?;
-        self.all_or_fail(|log| log.replace_segments_by_empty(offset, now))
+        self.all_or_fail(|log| log.replace_segments_by_empty(offset, None, now))
     }
 
-    fn replace_segments_by_empty(&mut self, offset: Offset, now: Millis) -> Result<(), StorageError> {
+    /// `producers` is the state at `offset`, if earlier records are in remote storage.
+    pub(super) fn replace_segments_by_empty(
+        &mut self,
+        offset: Offset,
+        producers: Option<ProducerState>,
+        now: Millis,
+    ) -> Result<(), StorageError> {
         let mut had_records = false;
         if let Some(mut stored) = self.stored.take() {
             stored.forget_zeros();
@@ -169,9 +177,21 @@ impl Log {
         (self.log_start_offset, self.log_end_offset) = (offset, offset);
         (self.recovery_point, self.durable_end, self.pending_gaps) = (offset, offset, None);
         self.clear_producers()?;
+        // Before the segment, because recovery takes a first segment without a snapshot for a log without producers.
+        if let Some(producers) = &producers {
+            let dir = &self.location.dir;
+            let failed = |error| StorageError::io(dir, error);
+            self.location.fs.create_dir_all(dir).map_err(failed)?;
+            run_blocking(|| write_snapshot(&self.location, offset, producers)?.sync_data().map_err(failed))?;
+            self.sync_dir()?;
+        }
         self.create(offset, now)?;
         if let Some(stored) = &mut self.stored {
             stored.epochs_changed = true;
+            if let Some(producers) = producers {
+                self.producers = producers;
+                stored.snapshot_offset = offset;
+            }
         }
         self.store_epochs()?;
         // The checkpoint may still list the old records, and a log without segments would look damaged.
