@@ -36,7 +36,9 @@ def forgotten_throttle(stage: Stage) -> None:
 
 def connection_leak(stage: Stage) -> None:
     api_versions = struct.pack(">ihhih5s", 15, 18, 0, 1, 5, b"audit")
-    stage.staged.append("KafkaCheckSkipped")
+    # The broker sees only the waiting connections that it accepts while it is still full, and those may be too few for a finding.
+    waits = "Brokers refused or delayed a connection .*max.connections"
+    stage.staged += ["KafkaCheckSkipped", waits]
     with ExitStack() as leaked:
 
         def leak(count: int) -> None:
@@ -48,9 +50,8 @@ def connection_leak(stage: Stage) -> None:
         leak(40)
         assert "connection limit" in stage.expect("Broker 1 does not respond").remedy
         until(lambda: any("running out" in line and "audit" in line for line in stage.cluster.server_log(0).split("\n")), TIMEOUT_S, "the log names it")
-    waited = stage.expect("Brokers refused or delayed a connection", "max.connections")
-    assert "has the most" not in waited.message, "the leak has ended, so no client is to blame"
     stage.expect_gone("(?i:broker 1)")
+    assert not stage.matching(f"{waits}.*has the most"), "the leak has ended, so no client is to blame"
 
 
 def flooding_producer_fills_a_disk(stage: Stage) -> None:
