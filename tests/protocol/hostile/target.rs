@@ -22,8 +22,10 @@ pub(super) struct Target {
 impl Target {
     pub(super) fn start() -> Self {
         // With the default backlog, a flood of connections stalls on SYN retransmissions instead of reaching the broker.
-        let subject =
-            Subject::start_with(&["socket.listen.backlog.size=4096", "num.partitions=1", KEEPS_OLD_RECORDS]);
+        let backlog = "socket.listen.backlog.size=4096";
+        // The default budget depends on the machine, and can be far above the test's limit.
+        let budget = format!("ottla.memory.budget.bytes={}", super::RESIDENT_MAX);
+        let subject = Subject::start_with(&[backlog, &budget, "num.partitions=1", KEEPS_OLD_RECORDS]);
         let address = subject.bootstrap().parse().expect("an address");
         for name in [TOPIC, super::good_client::TOPIC] {
             subject.create_topic_named(name, 1, &[]);
