@@ -38,6 +38,9 @@ impl<'a> Output<'a> {
         now: Millis,
         pace: &'a dyn Pace,
     ) -> Result<Self, StorageError> {
+        // An earlier process may have left the end of its swap unsynced. A power loss could then bring back its `.swap` files beside
+        // these, and startup would throw them away.
+        location.fs.sync_dir(&location.dir).map_err(|error| StorageError::io(&location.dir, error))?;
         let segment = Segment::new(location, base_offset, now);
         // A failed run may have left these files behind.
         segment.remove()?;

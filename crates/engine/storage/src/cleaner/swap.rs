@@ -70,19 +70,30 @@ pub(crate) fn swap(
         }
     };
     new.close_files();
-    sync_names(&location)?;
-    let pending_deletes = rename_for_deletion(&replaced)?;
-    sync_names(&location)?;
-    {
-        let mut log = log.lock()?;
-        log.finish_replacement(new.base_offset)?;
-        log.remove_snapshots_at(
-            replaced.iter().map(|old| old.base_offset).filter(|at| *at != new.base_offset),
-        );
-    }
-    sync_names(&location)?;
+    // The next swap would take the files of this one for those that it replaces.
+    let pending_deletes =
+        complete(log, &location, &replaced, new.base_offset).inspect_err(|error| log.fail_halfway(error))?;
     // The next checkpoint stores the new digest.
     log.activate();
+    Ok(pending_deletes)
+}
+
+/// Gives the new segment at `base_offset`, which readers already use, the names of the `replaced` ones.
+fn complete(
+    log: &ManagedLog,
+    location: &LogLocation,
+    replaced: &[Segment],
+    base_offset: Offset,
+) -> Result<Vec<PathBuf>, StorageError> {
+    sync_names(location)?;
+    let pending_deletes = rename_for_deletion(replaced)?;
+    sync_names(location)?;
+    // The caller holds `structure`, so the log cannot have been closed.
+    if let Ok(mut log) = log.lock() {
+        log.finish_replacement(base_offset)?;
+        log.remove_snapshots_at(replaced.iter().map(|old| old.base_offset).filter(|at| *at != base_offset));
+    }
+    sync_names(location)?;
     Ok(pending_deletes)
 }
 

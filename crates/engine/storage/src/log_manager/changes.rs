@@ -14,14 +14,14 @@
 //! | first batch contains the log start offset | the empty segment is replaced; the checkpoints stay, and the next flush syncs the files |
 //! | append after a gap | files synced, then the recovery point is raised past the gap (`pending_gaps.rs`) |
 //! | compaction | recovery point raised past the segments, then the swap (`cleaner/swap.rs`) |
-//! | local deletion of a tiered segment | recovery point raised past it, then one synced rename per segment (`tiered.rs`) |
+//! | local deletion of a tiered segment | the next producer snapshot synced, and the recovery point raised past it; then a synced rename of its records, and one of its indexes (`tiered.rs`) |
 //! | move to another directory | copy synced, its checkpoints written, then two synced renames (`future_log.rs`) |
 //! | deletion | if kept, journaled records and the log start offset are synced in its directory; then the rename. Its checkpoint entries are removed before the name is reused. |
 //! | undelete | stale checkpoint entries removed and the saved ones written, then the rename (`undeleted.rs`) |
 //! | restored backup | every batch verified and synced, then the checkpoints (`open_log.rs`) |
 //!
 //! No change edits the journal. Replay recognizes outdated batches itself (`log/journaled.rs`), and the first flush after a
-//! truncation or restart syncs the log's own files. `tests/crash_points.rs` cuts the power at every step of these changes.
+//! truncation or restart syncs the log's own files. The model of the log (`log_model` in `replication`) cuts the power at every step of these changes.
 
 use std::sync::Arc;
 
@@ -35,7 +35,7 @@ use crate::log::{Log, TieredStart};
 
 impl ManagedLog {
     /// Removes the records from `offset` on and returns the new log end offset. If `offset` lies before the first local
-    /// record, the log restarts there. Nothing may be appended meanwhile. Blocks on disk I/O.
+    /// record, all records are removed. Nothing may be appended meanwhile. Blocks on disk I/O.
     ///
     /// # Errors
     /// A checkpoint cannot be written or the log was deleted, in which case nothing was removed; or the
@@ -156,18 +156,21 @@ impl ManagedLog {
         })
     }
 
-    /// Runs a change of the log's files. If it fails halfway, the directory goes offline: no checkpoint may then describe the log, and
-    /// only recovery can tell what it holds.
+    /// Runs a change of the log's files, which may fail halfway.
     fn change<T>(&self, change: impl FnOnce(&mut Log) -> Result<T, StorageError>) -> Result<T, StorageError> {
         let mut log = self.lock().map_err(gone)?;
         let result = change(&mut log);
         let has_failed = log.has_failed();
         drop(log);
-        if let Some(error) = result.as_ref().err().filter(|_| has_failed) {
-            let reason = format!("a change of {} failed halfway: {error}", self.partition());
-            self.dir().take_offline(&std::io::Error::other(reason));
-        }
+        result.as_ref().err().filter(|_| has_failed).inspect(|error| self.fail_halfway(error));
         result
+    }
+
+    /// Takes the directory offline after a change has failed halfway. No checkpoint may then describe the log, and only recovery can
+    /// tell what it holds.
+    pub(crate) fn fail_halfway(&self, error: &StorageError) {
+        let reason = format!("a change of {} failed halfway: {error}", self.partition());
+        self.dir().take_offline(&std::io::Error::other(reason));
     }
 
     /// Durably checkpoints the start offsets of these logs, with one write per log directory. Blocks on disk I/O.
