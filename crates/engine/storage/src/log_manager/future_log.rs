@@ -232,10 +232,12 @@ impl LogManager {
         let log_start_offset = of_log.and_then(|dir| dir.log_start_offset(&future.partition));
         let log_start_offset = Some(log_start_offset.unwrap_or(Offset(0)));
         let hint = OpenHint { recovery_point: Some(Offset(0)), log_start_offset, clean_shutdown: false };
-        let open = || {
+        let open = || -> Result<Log, StorageError> {
             let (path, id) = (future.path.clone(), future.partition.clone());
             let fs = future.dir.fs_of_log(&id);
-            Log::open_copy(fs, path, id, topic_id, config.clone(), hint, now)
+            let mut copy = Log::open_copy(fs, path, id, topic_id, config.clone(), hint, now)?;
+            copy.restore_topic_id()?;
+            Ok(copy)
         };
         let failed = |source| LogManagerError::Log { partition: future.partition.clone(), source };
         let found = load_topic_id(&*self.fs, &future.path.join(PARTITION_METADATA))?;
@@ -270,15 +272,17 @@ impl LogManager {
     pub(super) fn rename_future_for_deletion(&self, future: &FutureLog) {
         *future.state.lock() = FutureState::Gone;
         future.dir.remove_log(&future.partition);
-        let Some(name) = replaced_dir_name(&future.path) else { return };
+        self.delete_future_dir(&future.dir, &future.path);
+    }
+
+    fn delete_future_dir(&self, dir: &LogDir, path: &Path) {
+        let Some(name) = replaced_dir_name(path) else { return };
         // This name does not signal a completed move: it would only do so in a different log directory.
-        let path = future.dir.path().join(name);
-        match rename_or_remove(&*self.fs, &future.path, &path) {
-            Ok(true) => self.deleted.add_log(path),
+        let deleted = dir.path().join(name);
+        match rename_or_remove(&*self.fs, path, &deleted) {
+            Ok(true) => self.deleted.add_log(deleted),
             Ok(false) => {}
-            Err(error) => {
-                tracing::warn!(path = %future.path.display(), %error, "failed to remove a future log");
-            }
+            Err(error) => tracing::warn!(path = %path.display(), %error, "failed to remove a future log"),
         }
     }
 
@@ -433,14 +437,13 @@ impl LogManager {
                     }
                     continue;
                 }
-                if let Err(error) = dir.add_log(&partition) {
-                    tracing::warn!(path = %path.display(), %error, "failed to resume the move of a log");
-                    continue;
-                }
-                let found = future(&partition, dir, path);
-                self.futures.lock().entry(partition.clone()).or_insert(found);
+                // The directory's entries for the partition belong to the log itself, or to the other copy.
                 if !is_of_use {
-                    self.discard_future(&partition);
+                    self.delete_future_dir(dir, &path);
+                } else if let Err(error) = dir.add_log(&partition) {
+                    tracing::warn!(path = %path.display(), %error, "failed to resume the move of a log");
+                } else {
+                    self.futures.lock().insert(partition.clone(), future(&partition, dir, path));
                 }
             }
         }
