@@ -35,13 +35,19 @@ impl Recovery<'_> {
         end: Offset,
     ) -> Result<(), StorageError> {
         let reason = format!("the log ends at {end}: later data was never flushed or is corrupt");
+        let removed = segments.split_off(index);
         // Remove the last segment first, so that a crash midway leaves no gap.
-        for segment in segments.split_off(index).iter().rev() {
+        for segment in removed.iter().rev() {
             self.report.bytes_cut += segment.size;
             self.report.segments_removed += 1;
             quarantine(self.location, segment, &reason)?;
         }
-        Ok(())
+        if removed.is_empty() {
+            return Ok(());
+        }
+        // Sync before anything is appended. A power loss could otherwise bring back a segment that continues the new batches.
+        let dir = &self.location.dir;
+        self.location.fs.sync_dir(dir).map_err(|error| StorageError::io(dir, error))
     }
 
     /// Truncates a segment's file to its batches, which end at `end`. `defect` describes what follows them, unless that is zeros.
