@@ -22,6 +22,9 @@ pub enum StorageError {
     /// The records were found damaged, and have not been repaired yet.
     #[error("the records of {partition} from offset {} to {} are damaged", damage.from, damage.to.0 - 1)]
     Damaged { partition: TopicPartition, damage: Box<Damage> },
+    /// A tiered log lacks the producer snapshot at its first segment, which no local batch can replace.
+    #[error("{} is missing or damaged, so the transactions that began in remote storage are unknown", path.display())]
+    LostBeginning { path: PathBuf },
     #[error("{partition} is closed, because the broker is stopping")]
     Closed { partition: TopicPartition },
     #[error("{partition}: offset {offset} is out of range ({log_start_offset} to {log_end_offset})")]
@@ -62,7 +65,10 @@ impl StorageError {
             Self::TextFile(error) => error.fault(),
             Self::Failed { .. } => Fault::Broken,
             Self::Closed { .. } => Fault::Process,
-            Self::Corrupt { .. } | Self::Damaged { .. } | Self::OffsetOutOfRange { .. } => Fault::Other,
+            Self::Corrupt { .. }
+            | Self::Damaged { .. }
+            | Self::LostBeginning { .. }
+            | Self::OffsetOutOfRange { .. } => Fault::Other,
         }
     }
 

@@ -20,6 +20,7 @@ mod catch_up;
 mod cleaning;
 mod copies;
 mod damaged;
+mod deep_check;
 mod flushing;
 mod gaps;
 mod hold;
@@ -433,7 +434,10 @@ impl Log {
     pub(crate) fn inherit_from(&mut self, before: Self) -> Result<(), StorageError> {
         self.log_start_offset = self.log_start_offset.max(before.log_start_offset).min(self.log_end_offset);
         (self.producers, self.tiered) = (before.producers, before.tiered);
+        let follows_remote = self.earliest_offset() < self.log_start_offset;
         match &mut self.stored {
+            // That snapshot is the log's beginning, and rewriting it is not atomic.
+            Some(_) if follows_remote && self.log_start_offset == self.log_end_offset => {}
             Some(stored) => stored.snapshot_offset = Offset::NONE,
             // There were no files.
             None => self.epochs = before.epochs,

@@ -88,15 +88,19 @@ pub(crate) fn remember_batches(
 }
 
 /// Closes the transactions that are open in the snapshot at `snapshot_offset`, but have no batch left before it. Compaction may have
-/// removed their markers, and a replay would then keep them open for good. A later batch of one opens it again.
+/// removed their markers, and a replay would then keep them open for good. A later batch of one opens it again. Batches that
+/// are missing from `contiguous_from` on are lost, and not removed.
 pub(crate) fn forget_emptied_transactions(
     segments: &[Segment],
     snapshot_offset: Offset,
+    contiguous_from: Offset,
     producers: &mut ProducerState,
 ) -> Result<(), StorageError> {
     let open = producers.entries().filter_map(|it| Some((it.producer_id, it.current_txn_first_offset?)));
     for (producer_id, first_offset) in open.collect::<Vec<_>>() {
-        if !has_batch_of(segments, producer_id, first_offset..snapshot_offset)? {
+        if first_offset < contiguous_from
+            && !has_batch_of(segments, producer_id, first_offset..snapshot_offset)?
+        {
             producers.forget_open_transaction(producer_id);
         }
     }
@@ -164,13 +168,7 @@ pub(crate) fn replay(
             if header.base_offset >= to {
                 break;
             }
-            // A damaged header could leave a transaction open for good. The scan has read most small batches anyway.
-            let is_of_transaction = header.attributes.is_transactional() || header.attributes.is_control();
-            let is_decisive = || {
-                header.size() <= SMALL_BATCH_BYTES
-                    || !producers.has_open_transaction(header.producer_id, header.producer_epoch)
-            };
-            if is_of_transaction && is_decisive() {
+            if is_decisive(producers, &header) {
                 let checked = inspect(&*file, position, header.size(), check_crc)
                     .map_err(|e| StorageError::io(&path, e))?;
                 checked.map_err(|error| StorageError::Corrupt {
@@ -190,4 +188,12 @@ pub(crate) fn replay(
         }
     }
     Ok(aborted)
+}
+
+/// Returns whether a replay must verify the batch's checksum. A damaged header could fence a producer, leave a transaction open for
+/// good, or make a new batch pass for a duplicate. But a header that continues its producer's sequence is right.
+fn is_decisive(producers: &ProducerState, header: &BatchHeader) -> bool {
+    let is_of_transaction = header.attributes.is_transactional() || header.attributes.is_control();
+    // The scan has read most small batches anyway.
+    is_of_transaction && header.size() <= SMALL_BATCH_BYTES || !producers.is_continued_by(header)
 }

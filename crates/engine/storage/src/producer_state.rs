@@ -290,6 +290,17 @@ impl ProducerState {
         }
     }
 
+    /// Returns whether the batch has no producer, or is the next one in its producer's epoch and transaction.
+    pub(crate) fn is_continued_by(&self, batch: &BatchHeader) -> bool {
+        let Some(entry) = self.producers.get(&batch.producer_id) else {
+            return batch.producer_id == ProducerId::NONE && !batch.attributes.is_transactional();
+        };
+        entry.producer_epoch == batch.producer_epoch
+            && follows(entry.last_sequence(), batch.base_sequence)
+            && entry.current_txn_first_offset.is_some() == batch.attributes.is_transactional()
+            && !batch.attributes.is_control()
+    }
+
     /// Returns whether a producer that wrote after `since` may have earlier batches that are unknown because
     /// snapshots omit them.
     pub(crate) fn forgot_batches(&self, since: Millis) -> bool {
@@ -307,8 +318,13 @@ impl ProducerState {
             return;
         }
         let known = entry.batches.partition_point(|known| known.last_offset < batch.last_offset());
-        // Skip a batch that comes after the last one or is already known.
-        if entry.batches.get(known).is_none_or(|next| next.last_offset == batch.last_offset()) {
+        // Skip a batch that comes after the last one or is already known. Its header is not verified, and damaged sequence numbers
+        // must not match a future batch.
+        let is_earlier = |next: &BatchMetadata| {
+            let distance = next.first_sequence().wrapping_sub(batch.last_sequence()) & i32::MAX;
+            next.last_offset > batch.last_offset() && (1..1 << 30).contains(&distance)
+        };
+        if !entry.batches.get(known).is_some_and(is_earlier) {
             return;
         }
         entry.batches.insert(known, BatchMetadata::of(batch));

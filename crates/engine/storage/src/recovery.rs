@@ -40,6 +40,7 @@ use crate::producer_state::ProducerState;
 use crate::segment::Segment;
 use beginning::{has_inode_markers, remove_all, remove_deleted};
 use epochs::load_epochs;
+pub(crate) use epochs::with_earlier_epochs;
 pub(crate) use facts::{Facts, Origin, Stop};
 pub use facts::{OpenHint, Redundancy};
 use files::Files;
@@ -132,31 +133,35 @@ pub(crate) fn load(
     }
     let plan = Plan::of(&facts, config, None);
     let attempt = Recovery::new(location, config, plan, journaled, now).run(&files, segments);
-    let mut loaded = match find_anomaly(&facts, &plan, config, &attempt) {
-        None => attempt?,
+    let recovered = match find_anomaly(&plan, config, &attempt) {
+        None => attempt,
         Some(anomaly) => {
             drop(attempt);
             let (files, segments) = list()?;
             let second = Plan::of(&facts, config, Some(anomaly));
-            let mut loaded = Recovery::new(location, config, second, journaled, now).run(&files, segments)?;
-            loaded.report.had_damaged_index = loaded.blames_indexes(&plan, anomaly, config);
-            loaded
+            Recovery::new(location, config, second, journaled, now).run(&files, segments).map(|mut loaded| {
+                loaded.report.had_damaged_index = loaded.blames_indexes(&plan, anomaly, config);
+                loaded
+            })
         }
+    };
+    let mut loaded = match recovered {
+        Err(error @ StorageError::LostBeginning { .. }) if facts.redundancy == Redundancy::OutOfSync => {
+            let (files, mut segments) = list()?;
+            remove_all(location, &mut segments, &files, &error.to_string())?;
+            Loaded::empty(&plan, RecoveryReport::default())
+        }
+        recovered => recovered?,
     };
     loaded.report.missing = MissingRecords::between(loaded.log_end_offset, facts.recovery_point);
     Ok(loaded)
 }
 
 /// Checks the result of a plan that took something on trust.
-fn find_anomaly(
-    facts: &Facts,
-    plan: &Plan,
-    config: &LogConfig,
-    attempt: &Result<Loaded, StorageError>,
-) -> Option<Anomaly> {
+fn find_anomaly(plan: &Plan, config: &LogConfig, attempt: &Result<Loaded, StorageError>) -> Option<Anomaly> {
     match attempt {
         _ if plan.method == Method::Rebuild => None,
-        Ok(loaded) if let Some(next) = loaded.segment_after_loss(facts, plan, config) => {
+        Ok(loaded) if let Some(next) = loaded.segment_after_loss(plan, config) => {
             Some(Anomaly::LostBefore(next))
         }
         Ok(loaded) if loaded.contradicts_checkpoints(plan) => Some(Anomaly::WrongOffsets),
@@ -189,7 +194,7 @@ impl Loaded {
     ///
     /// A kill tears no roll, so segments adjoin after the recovery point too. With segments at 0, 100 and 200 and a recovery point of 20,
     /// a hole from 100 to 199 is therefore not a gap that was copied from a compacted log.
-    fn segment_after_loss(&self, facts: &Facts, plan: &Plan, config: &LogConfig) -> Option<Offset> {
+    fn segment_after_loss(&self, plan: &Plan, config: &LogConfig) -> Option<Offset> {
         let segments =
             &self.files.as_ref().filter(|_| plan.method == Method::Resume && plan.knows_holes)?.segments;
         let is_lost = |[segment, next]: &&[Segment; 2], gaps: PendingGaps| {
@@ -202,10 +207,15 @@ impl Loaded {
                 && segment.end_before(next).is_ok_and(is_loss)
         };
         let hole = self.gaps.and_then(|gaps| segments.array_windows().rev().find(|pair| is_lost(pair, gaps)));
-        let first = segments.first()?.base_offset;
-        let lacks_beginning = config.tiered.is_none()
+        let first = segments.first()?;
+        // A tiered follower restarts after the remote records, and raises its recovery point before it appends.
+        let may_follow_remote =
+            config.tiered.is_some() && (first.size == 0 || first.base_offset <= plan.synced_below());
+        let first = first.base_offset;
+        let is_within_reach = |start: Offset| first.0 - start.0 <= i64::from(i32::MAX);
+        let lacks_beginning = !may_follow_remote
             && !plan.limits.allows_hole_before(first)
-            && facts.journaled_from.is_some_and(|from| from < first);
+            && plan.log_start_offset.is_some_and(is_within_reach);
         hole.map(|[_, next]| next.base_offset).or(lacks_beginning.then_some(first))
     }
 

@@ -206,6 +206,7 @@ impl Scrubber {
         if matches!(suspicion, Suspicion::Reread(bytes) if is_readable(log, offset, bytes)) {
             return Ok(());
         }
+        log.store_first_offsets()?;
         let structure = log.structure();
         let Some(segment) = log.lock().ok().and_then(|log| log.segment_at(offset)) else { return Ok(()) };
         let base_offset = segment.shape.base_offset;

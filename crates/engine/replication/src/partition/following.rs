@@ -9,7 +9,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use model::{BatchHeader, BrokerId, LeaderEpoch, Millis, Offset, Uuid};
 use storage::fs::serving::run_blocking;
-use storage::log::Log;
+use storage::log::{Log, StorageError};
 use storage::log_manager::LogManager;
 
 use super::compaction::Truncation;
@@ -266,7 +266,12 @@ impl Partition {
             limit(open, Offset(0));
             return Ok(());
         }
-        let end = open.log.truncate_to(offset).map_err(|error| failed(&open.log, error))?;
+        let end = open.log.truncate_to(offset).map_err(|error| {
+            if matches!(error, StorageError::LostBeginning { .. }) && !open.log.is_condemned() {
+                self.host.log_manager.condemn(&open.log, true);
+            }
+            failed(&open.log, error)
+        })?;
         let high_watermark = open.high_watermark();
         // A former leader that wrote nothing loses only its epoch.
         if end < end_before {

@@ -451,9 +451,9 @@ impl Log {
         Ok(offsets_full || times_full)
     }
 
-    /// Returns whether these batches need a new segment that the log may not roll yet. Unless
-    /// [`LogManager::note_in_checkpoints`](crate::LogManager::note_in_checkpoints) is called first, they go
-    /// into the first segment and make it oversized.
+    /// Returns whether these batches need a new segment, although the checkpoints do not know the log. Recovery would then not notice
+    /// the loss of a segment. Unless [`LogManager::note_in_checkpoints`](crate::LogManager::note_in_checkpoints) is called first, the
+    /// batches may go into the first segment and make it oversized.
     pub fn awaits_checkpoint(&mut self, batches: &[u8], now: Millis) -> bool {
         if self.is_checkpointed {
             return false;
@@ -463,7 +463,7 @@ impl Log {
         let (count, bytes) = self.fitting(&headers);
         let (first, later) = headers.split_at(count);
         // An error can be ignored here: the append will report it.
-        !later.is_empty() || !self.may_roll() && self.must_roll(first, bytes as u64, now).unwrap_or(false)
+        !later.is_empty() || self.must_roll(first, bytes as u64, now).unwrap_or(false)
     }
 
     /// Returns whether the log may roll. A fully durable log needs no checkpoint entry, since nothing can be
@@ -500,7 +500,9 @@ impl Log {
         self.catch_up()?;
         self.store_snapshot(base_offset)?;
         let purged_at = self.is_active_segment_deleted().then_some(now);
-        let Some(stored) = &mut self.stored else { return Ok(()) };
+        // An empty segment there is as good as a new one, which would have the same file.
+        let stored = self.stored.as_mut().filter(|stored| stored.active().base_offset < base_offset);
+        let Some(stored) = stored else { return Ok(()) };
         // Sealing needs space, so it comes before the new file exists.
         stored.seal_active(base_offset)?;
         let segment = Segment::new(&self.location, base_offset, now);

@@ -8,8 +8,10 @@ use model::{BatchHeader, Millis, Offset};
 use super::{AppendError, Log, SegmentShape, StorageError};
 use crate::damage::Damage;
 use crate::extent::Extent;
+use crate::fs::read_limit::Exemption;
 use crate::fs::serving::run_blocking;
 use crate::producer_replay::first_undecided_at;
+use crate::recovery::with_earlier_epochs;
 use crate::segment::{BatchAt, Segment};
 use crate::sparse_batches::SparseBatches;
 use crate::txn_index::AbortedTxn;
@@ -205,6 +207,16 @@ impl Log {
             }
             (aborted, _) => Ok(Rewrite { damage, aborted: aborted?, unknown_outcomes }),
         }
+    }
+
+    /// Adds the leader epochs of repaired batches that precede all known epochs.
+    pub(crate) fn derive_first_epochs(&mut self) -> Result<(), StorageError> {
+        let Some(stored) = &mut self.stored else { return Ok(()) };
+        let derive = || with_earlier_epochs(self.epochs.clone(), &stored.segments, self.log_start_offset);
+        let epochs = Exemption::Rebuilding.run(derive)?;
+        stored.epochs_changed |= epochs != self.epochs;
+        self.epochs = epochs;
+        self.store_epochs()
     }
 
     pub(super) fn segment_mut(&mut self, base_offset: Offset) -> Option<&mut Segment> {

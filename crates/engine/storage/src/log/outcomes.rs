@@ -98,7 +98,7 @@ impl Log {
         };
         location.fs.sync_dir(&location.dir).map_err(failed)?;
         if reaches_end {
-            self.replace_producers(self.rebuild_producers(self.log_end_offset)?)?;
+            self.replace_producers(self.rebuild_producers(self.log_end_offset)?);
         }
         self.segment_mut(base_offset).into_iter().for_each(|it| it.unknown_outcomes = None);
         Ok(())

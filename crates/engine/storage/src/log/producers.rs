@@ -200,6 +200,7 @@ impl Log {
         let (later_snapshots, usable): (Vec<Offset>, Vec<Offset>) =
             snapshots(&names).into_iter().partition(|offset| *offset > end);
         let (from, mut state) = load_snapshot(&self.location, &usable).map_err(failed)?;
+        self.check_replay_from(from)?;
         let undecided_from = state.first_undecided_offset().unwrap_or(from).max(Offset(0));
         remember_batches(&stored.segments, from, &mut state, Millis(i64::MIN))?;
         replay(&stored.segments, from, end, &mut state, Appended::By(self.producers.last_written()))?;
@@ -207,9 +208,14 @@ impl Log {
         Ok(RebuiltProducers { state, snapshot_offset: from, undecided_from, later_snapshots })
     }
 
+    pub(super) fn remove_later_snapshots(&self, rebuilt: &RebuiltProducers) -> Result<(), StorageError> {
+        remove_snapshots(&self.location, &rebuilt.later_snapshots)
+            .map_err(|error| StorageError::io(&self.location.dir, error))
+    }
+
     /// Adopts a state that was rebuilt for the log's current end.
-    pub(super) fn replace_producers(&mut self, rebuilt: RebuiltProducers) -> Result<(), StorageError> {
-        let Some(stored) = &mut self.stored else { return Ok(()) };
+    pub(super) fn replace_producers(&mut self, rebuilt: RebuiltProducers) {
+        let Some(stored) = &mut self.stored else { return };
         (self.producers, stored.snapshot_offset) = (rebuilt.state, rebuilt.snapshot_offset);
         // The replay has skipped damaged batches, so their repair must rebuild the state again.
         for segment in &mut stored.segments {
@@ -219,8 +225,6 @@ impl Log {
                 stored.had_unknown_outcomes = true;
             }
         }
-        remove_snapshots(&self.location, &rebuilt.later_snapshots)
-            .map_err(|error| StorageError::io(&self.location.dir, error))
     }
 
     pub(super) fn clear_producers(&mut self) -> Result<(), StorageError> {

@@ -1,7 +1,6 @@
-//! Log tests: model-based against a list of batches, and individual cases.
+//! Individual cases of the log. The random ones are in `log_model` of the crate `replication`.
 
 mod after_kill;
-mod against_a_list;
 pub(crate) mod batches;
 mod copies;
 mod damage;

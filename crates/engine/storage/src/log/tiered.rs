@@ -22,10 +22,11 @@ use super::retention::Limits;
 use super::{Expired, Log, StorageError, TieredConfig};
 use crate::epoch_cache::{EpochStart, LeaderEpochCache};
 use crate::extent::Extent;
-use crate::fs::File;
 use crate::fs::read_limit::Exemption;
+use crate::fs::{File, Open};
+use crate::location::SNAPSHOT_SUFFIX;
 use crate::producer_replay::replay;
-use crate::producer_snapshots::load_snapshot_up_to;
+use crate::producer_snapshots::{load_snapshot_up_to, write_snapshot};
 use crate::producer_state::ProducerState;
 use crate::producer_state::expiry::Appended;
 use crate::txn_index::AbortedTxn;
@@ -300,6 +301,7 @@ impl Log {
     /// segment was sealed. If it is missing, the state is replayed from an earlier one.
     pub(super) fn producers_at(&self, offset: Offset) -> Result<ProducerState, StorageError> {
         let (from, mut producers) = load_snapshot_up_to(&self.location, offset)?;
+        self.check_replay_from(from)?;
         if let Some(stored) = &self.stored {
             Exemption::Rebuilding.run(|| {
                 replay(
@@ -312,6 +314,40 @@ impl Log {
             })?;
         }
         Ok(producers)
+    }
+
+    /// Returns `LostBeginning` if a replay from the snapshot at `from` would miss a transaction that began in remote storage, and
+    /// that is open or aborted.
+    pub(super) fn check_replay_from(&self, from: Offset) -> Result<(), StorageError> {
+        let first = self.stored.as_ref().and_then(|stored| stored.segments.first());
+        let first = first.map(|segment| segment.base_offset);
+        let Some(first) = first.filter(|first| from.max(self.earliest_offset()) < *first) else {
+            return Ok(());
+        };
+        let has_open = self.producers.first_undecided_offset().is_some_and(|open| open < first);
+        if has_open || !self.indexed_transactions(first, first)?.is_empty() {
+            return Err(StorageError::LostBeginning { path: self.location.path(first, SNAPSHOT_SUFFIX) });
+        }
+        Ok(())
+    }
+
+    /// Returns the producer snapshot at `offset`, where the local log is about to begin. The caller must sync it. Writes it if it is
+    /// missing, unless the batches before it cannot tell the state.
+    pub(crate) fn snapshot_for_beginning(
+        &self,
+        offset: Offset,
+    ) -> Result<Option<Arc<dyn File>>, StorageError> {
+        let path = self.location.path(offset, SNAPSHOT_SUFFIX);
+        if load_snapshot_up_to(&self.location, offset)?.0 == offset {
+            let file = self.location.fs.open(&path, Open::Read);
+            return file.map(Some).map_err(|error| StorageError::io(&path, error));
+        }
+        let mut earlier =
+            self.stored.iter().flat_map(|it| &it.segments).take_while(|it| it.base_offset < offset);
+        let is_intact = earlier.all(|it| it.damage.is_empty() && it.unknown_outcomes.is_none());
+        let producers = is_intact.then(|| self.producers_at(offset).ok()).flatten();
+        // A full disk must not prevent the deletion that frees it.
+        Ok(producers.and_then(|producers| write_snapshot(&self.location, offset, &producers).ok()))
     }
 
     /// Returns the producer state at the local log start offset, if earlier records are in remote storage.
@@ -368,29 +404,21 @@ impl Log {
         self.all_or_fail(|log| {
             log.replace_segments_by_empty(at, Some(start.producers), now)?;
             log.tiered = Some(Tiered::beginning_at(start.log_start_offset));
-            let mut epochs = start.epochs;
-            epochs.truncate_from_start(start.log_start_offset);
-            log.start_with_epochs(epochs)
+            log.epochs = start.epochs;
+            log.epochs.truncate_from_start(start.log_start_offset);
+            log.epochs.truncate_from_end(at);
+            log.stored.iter_mut().for_each(|stored| stored.epochs_changed = true);
+            log.store_epochs()
         })
     }
 
-    /// Gives an empty log the epochs that precede it.
-    fn start_with_epochs(&mut self, epochs: LeaderEpochCache) -> Result<(), StorageError> {
-        self.epochs = epochs;
-        self.epochs.truncate_from_end(self.log_end_offset);
-        if let Some(stored) = &mut self.stored {
-            stored.epochs_changed = true;
-        }
-        self.store_epochs()
-    }
-
-    /// Truncates to an offset below the local log start offset, which discards all local segments.
+    /// Truncates to an offset below the local log start offset, and returns the new log end offset. No local snapshot has the
+    /// producers there, so the log restarts without any record. Its leader then supplies the beginning.
     pub(crate) fn truncate_before_start(&mut self, offset: Offset) -> Result<Offset, StorageError> {
         let now = self.stored.as_ref().map_or(Millis(0), |stored| stored.active().created);
-        let epochs = self.epochs.clone();
-        self.truncate_fully_and_start_at(offset, now)?;
-        self.start_with_epochs(epochs)?;
-        Ok(offset)
+        let start = offset.min(self.earliest_offset());
+        self.truncate_fully_and_start_at(start, now)?;
+        Ok(start)
     }
 }
 

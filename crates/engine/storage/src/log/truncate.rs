@@ -39,8 +39,11 @@ impl Log {
         // producer state would still have the removed batches.
         let producers = self.rebuild_producers(end)?;
         self.all_or_fail(|log| {
+            // After a kill, recovery replays only the batches after the last snapshot, and would miss a cut of the transaction index.
+            log.remove_later_snapshots(&producers)?;
             log.truncate_segments(offset)?;
-            log.replace_producers(producers)
+            log.replace_producers(producers);
+            Ok(())
         })?;
         self.log_end_offset = end;
         self.truncate_gaps();
@@ -177,7 +180,9 @@ impl Log {
         (self.log_start_offset, self.log_end_offset) = (offset, offset);
         (self.recovery_point, self.durable_end, self.pending_gaps) = (offset, offset, None);
         self.clear_producers()?;
-        // Before the segment, because recovery takes a first segment without a snapshot for a log without producers.
+        // A tiered log's beginning cannot be derived later, so it is durable before the segment exists.
+        let producers =
+            producers.or_else(|| (self.tiered.is_some() && offset > Offset(0)).then(ProducerState::default));
         if let Some(producers) = &producers {
             let dir = &self.location.dir;
             let failed = |error| StorageError::io(dir, error);

@@ -4,12 +4,15 @@
 //! back any file whose rename is not durable, and a gap between such files would look like an empty
 //! compaction gap. Each segment is therefore deleted durably before the next.
 
+use std::io;
 use std::sync::Arc;
 
 use model::Offset;
 
 use super::managed_log::ManagedLog;
+use crate::checkpoint::with_suffix;
 use crate::error::StorageError;
+use crate::location::DELETED_SUFFIX;
 use crate::log::PendingDeletion;
 
 impl ManagedLog {
@@ -27,17 +30,30 @@ impl ManagedLog {
 
     fn rename_first_segment(&self, end: Offset, gone: &mut PendingDeletion) -> Result<(), StorageError> {
         // Otherwise the log would appear to have lost its beginning after a power loss.
-        if let Ok(mut log) = self.lock() {
-            log.allow_holes(end);
-        }
+        let Ok(mut log) = self.lock() else { return Ok(()) };
+        log.allow_holes(end);
+        let location = Arc::clone(log.location());
+        let failed = |error| StorageError::io(&location.dir, error);
+        let snapshot = log.snapshot_for_beginning(end)?;
+        let Some(path) = log.segment_at(Offset(end.0 - 1)).map(|segment| segment.path) else { return Ok(()) };
+        drop(log);
+        // Afterwards, no local batch could replace it.
+        snapshot.iter().try_for_each(|file| file.sync_data()).map_err(failed)?;
+        location.fs.sync_dir(&location.dir).map_err(failed)?;
         self.store_recovery_point(end)?;
+        // The records go first. A power loss could otherwise bring them back without their transaction index.
+        let renamed = with_suffix(&path, DELETED_SUFFIX);
+        match location.fs.rename(&path, &renamed) {
+            Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(failed(error)),
+            _ => gone.files.push(renamed),
+        }
+        location.fs.sync_dir(&location.dir).map_err(failed)?;
         let Ok(mut log) = self.lock() else { return Ok(()) };
         let PendingDeletion { segments, files, delay_ms } = log.rename_old_segments(end)?;
         gone.segments += segments;
         gone.files.extend(files);
         gone.delay_ms = delay_ms;
-        let location = Arc::clone(log.location());
         drop(log);
-        location.fs.sync_dir(&location.dir).map_err(|error| StorageError::io(&location.dir, error))
+        location.fs.sync_dir(&location.dir).map_err(failed)
     }
 }

@@ -192,6 +192,10 @@ impl LogManager {
                 model::shell::quote(&dir.to_string_lossy())
             );
         }
+        if matches!(error, LogManagerError::Log { source: StorageError::LostBeginning { .. }, .. }) {
+            return "the replica refetches its data once another replica leads. If it is the only one, restore that file from a backup"
+                .to_owned();
+        }
         if !matches!(error, LogManagerError::Short { .. }) {
             return format!("repair {}, or restore it from a backup", dir.display());
         }
@@ -270,7 +274,10 @@ fn is_permanent(error: &LogManagerError) -> bool {
     match error {
         LogManagerError::Short { .. }
         | LogManagerError::CaseConflict { .. }
-        | LogManagerError::Log { source: StorageError::Corrupt { .. }, .. }
+        | LogManagerError::Log {
+            source: StorageError::Corrupt { .. } | StorageError::LostBeginning { .. },
+            ..
+        }
         | LogManagerError::Log { source: StorageError::TextFile(TextFileError::Malformed { .. }), .. }
         | LogManagerError::TextFile(TextFileError::Malformed { .. }) => true,
         error => io_error(error).is_some_and(|error| {

@@ -67,8 +67,7 @@ impl Recovery<'_> {
     fn lost_beginning(&self, first: Offset) -> Option<Offset> {
         let start = self.plan.log_start_offset?;
         // A tiered log starts before its first segment, and only its summary tells where that should begin.
-        let is_known =
-            self.config.tiered.is_none() || self.plan.summary.is_some() && first <= self.plan.synced_below();
+        let is_known = self.config.tiered.is_none() || self.plan.summary.is_some();
         let local_start = self.plan.digest().map_or(start, |it| it.start.max(start));
         let is_lost = is_known
             && self.plan.requires(local_start)

@@ -97,7 +97,7 @@ pub(super) fn epochs_of_batches(segments: &[Segment]) -> Result<LeaderEpochCache
 
 /// Adds the epochs of the records from `log_start_offset` up to the first known epoch. The epoch checkpoint forgets deleted
 /// records at once, but a crash brings them back if the log start offset was not checkpointed yet.
-pub(super) fn with_earlier_epochs(
+pub(crate) fn with_earlier_epochs(
     known: LeaderEpochCache,
     segments: &[Segment],
     log_start_offset: Offset,

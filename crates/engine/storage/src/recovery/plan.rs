@@ -92,6 +92,8 @@ pub(super) struct Plan {
     pub(super) checkpointed_end: Offset,
     /// The flush journal will extend the log, so it is kept even if it ends before its start.
     pub(super) awaits_journal: bool,
+    /// No other replica can replace this log.
+    pub(super) is_leader: bool,
     pub(super) summary: Option<Summary>,
 }
 
@@ -145,6 +147,7 @@ impl Plan {
                 .unwrap_or(END)
                 .max(facts.committed.max(log_start_offset).unwrap_or_default()),
             awaits_journal: facts.journaled_from.is_some(),
+            is_leader: matches!(facts.redundancy, Redundancy::OnlyReplica | Redundancy::Elected),
             summary,
         }
     }

@@ -32,6 +32,7 @@ impl Recovery<'_> {
             files.snapshots.iter().partition(|offset| **offset <= trusted);
         remove_snapshots(self.location, &stale).map_err(failed)?;
         let (mut from, mut producers) = load_snapshot(self.location, &usable).map_err(failed)?;
+        self.check_replay_from(from, segments)?;
         self.rebuild_indexes_before(from, segments, &usable)?;
         producers.remove_expired(self.now, self.config.producer_id_expiration_ms);
         let since = Millis(self.now.0.saturating_sub(RESENT_WITHIN_MS));
@@ -39,7 +40,7 @@ impl Recovery<'_> {
         let replays_sealed = segments.last().is_some_and(|active| active.base_offset > from);
         let has_all_batches = self.config.tiered.is_none() && segments.iter().all(|it| it.damage.is_empty());
         if replays_sealed && has_all_batches {
-            forget_emptied_transactions(segments, from, &mut producers)?;
+            forget_emptied_transactions(segments, from, self.plan.limits.contiguous_from, &mut producers)?;
         }
         let mut snapshot_offset = from;
         let first_unseen =
@@ -84,6 +85,26 @@ impl Recovery<'_> {
         Ok((snapshot_offset, producers))
     }
 
+    /// Returns `LostBeginning` if a replay from the snapshot at `from` could miss a transaction that began in remote storage. Its
+    /// records would then count as committed.
+    fn check_replay_from(&self, from: Offset, segments: &[Segment]) -> Result<(), StorageError> {
+        let start = self.plan.log_start_offset.filter(|_| self.config.tiered.is_some());
+        let follows_remote =
+            |first: &&Segment| start.is_some_and(|start| start.max(from) < first.base_offset);
+        // The repair of a lost segment derives its outcomes.
+        let is_present = |first: &&Segment| !first.damage.iter().any(|it| it.is_missing);
+        let Some(first) = segments.first().filter(follows_remote).filter(is_present) else { return Ok(()) };
+        // A leader uploads only decided transactions, so it has the marker of any that continues in the local log.
+        if self.plan.is_leader {
+            let mut producers = ProducerState::default();
+            replay(segments, from, self.report.log_end_offset, &mut producers, Appended::By(self.now))?;
+            if producers.entries().all(|it| it.coordinator_epoch < 0) {
+                return Ok(());
+            }
+        }
+        Err(StorageError::LostBeginning { path: self.location.path(first.base_offset, SNAPSHOT_SUFFIX) })
+    }
+
     /// Returns when the batches of the sealed segment that ends at `end` were appended. A synced segment is replayed only if its snapshot
     /// is lost or not trusted, and can have any age.
     fn appended_before(&self, end: Offset) -> Appended {
@@ -114,6 +135,8 @@ impl Recovery<'_> {
                 first.base_offset
             }
             _ if self.plan.has_mixed_ages => Offset(i64::MAX),
+            // The beginning of a tiered log was synced before its first segment became that.
+            Some(first) if self.config.tiered.is_some() => self.plan.trusted_below.max(first.base_offset),
             _ => self.plan.trusted_below,
         }
     }
@@ -136,6 +159,7 @@ impl Recovery<'_> {
             return Ok(());
         }
         let (from, mut producers) = load_snapshot_up_to(self.location, start)?;
+        self.check_replay_from(from, segments)?;
         let mut aborted =
             replay(segments, from, self.report.log_end_offset, &mut producers, Appended::By(self.now))?;
         aborted.retain(|it| it.last_offset >= start);
@@ -155,9 +179,10 @@ impl Recovery<'_> {
         snapshots: &[Offset],
     ) -> Result<(), StorageError> {
         for (index, to) in snapshots.iter().enumerate().filter(|(_, to)| **to <= end) {
-            if *to > self.rewritten_from {
+            if *to > self.rewritten_from && segments.first().is_some_and(|first| first.base_offset < *to) {
                 let (from, mut producers) = load_snapshot(self.location, &snapshots[..index])
                     .map_err(|error| StorageError::io(&self.location.dir, error))?;
+                self.check_replay_from(from, segments)?;
                 self.index_aborted(
                     segments,
                     &replay(segments, from, *to, &mut producers, Appended::By(self.now))?,

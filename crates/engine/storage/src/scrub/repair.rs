@@ -80,6 +80,8 @@ pub fn repair(
     pace: &dyn Pace,
 ) -> Result<(), RepairError> {
     let _rewriting = log.rewriting.try_lock().ok_or(RepairError::Interrupted)?;
+    // The rewrite may roll.
+    log.store_first_offsets()?;
     let mut locked = log.lock()?;
     let rewrite = Exemption::Rebuilding.run(|| locked.prepare_rewrite(base_offset, pace.now()))?;
     let sealed = locked.sealed_file(base_offset)?.map_err(CleanError::from)?;
@@ -102,7 +104,11 @@ pub fn repair(
     let replaced = swap(log, &[shape], &new, Offset(0), |_| true, pace);
     // The next startup removes what is left.
     replaced.iter().flatten().for_each(|path| drop(remove_if_exists(&*location.fs, path)));
-    let derived = replaced.and_then(|_| Ok(log.lock()?.derive_outcomes(base_offset)?));
+    let derived = replaced.and_then(|_| {
+        let mut locked = log.lock()?;
+        locked.derive_outcomes(base_offset)?;
+        Ok(locked.derive_first_epochs()?)
+    });
     if derived.is_err() && new.unknown_outcomes.is_some() {
         // The damage may be gone, and nothing else would come back to the segment.
         log.dir().suspect(log.partition(), base_offset, Suspicion::Invalid);

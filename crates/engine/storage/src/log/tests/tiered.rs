@@ -232,9 +232,10 @@ fn truncation_below_the_local_start_restarts_the_log() {
     let mut log = log_of(&fs, 6, &config(tiered()));
     log.set_copied_up_to(Offset(4));
     log.enforce_retention(END, LATER).unwrap();
-    assert_eq!(log.truncate_to(Offset(1)).unwrap(), Offset(1));
-    assert_eq!((starts(&log), log.log_end_offset()), ((0, 1), Offset(1)));
-    assert_eq!(log.latest_epoch(), Some(LeaderEpoch(3)));
+    // A log that began at 1 would not know the transactions that are open there.
+    assert_eq!(log.truncate_to(Offset(1)).unwrap(), Offset(0));
+    assert_eq!((starts(&log), log.log_end_offset()), ((0, 0), Offset(0)));
+    assert_eq!(log.latest_epoch(), None);
 }
 
 #[test]

@@ -37,6 +37,11 @@ impl ManagedLog {
         Ok(())
     }
 
+    /// Checkpoints a log that the checkpoints do not know yet. Without its entry, a recovery cannot tell a lost segment from a gap.
+    pub(crate) fn store_first_offsets(&self) -> Result<(), StorageError> {
+        if self.lock().is_ok_and(|log| !log.is_checkpointed()) { self.store_offsets() } else { Ok(()) }
+    }
+
     /// Records that the checkpoints have a durable entry for the log.
     pub(in crate::log_manager) fn set_checkpointed(&self) {
         if let Ok(mut log) = self.lock() {
