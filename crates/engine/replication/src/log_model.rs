@@ -1,18 +1,23 @@
 //! A model of the log. A seeded script drives two replicas on simulated disks, beside a plain list of batches, and after each step
 //! every reader must agree with the list.
 //!
-//! `script` draws the steps, `world` carries them out on the `replica`s, `list` is the truth, and `checks` compares. A failure
-//! shrinks to a short script, which belongs in `regressions`.
+//! `script` draws the steps, and `world` carries them out on the `replica`s, with `producers`, `following`, `cleanup`, `damage` and
+//! `watch`. `list` is the truth, and `checks` compares. A failure shrinks to a short script, which belongs in `regressions`.
 //!
 //! ```text
 //! FIRST_SEED=1000 FOR_SECONDS=600 cargo test -p replication new_log_seeds -- --ignored --nocapture
 //! ```
 
 mod checks;
+mod cleanup;
+mod damage;
+mod following;
 mod list;
+mod producers;
 mod regressions;
 mod replica;
 mod script;
+mod watch;
 mod world;
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -24,13 +29,14 @@ use world::World;
 const SEEDS_IN_CI: u64 = 100;
 
 fn run(topic: Topic, steps: &[Step]) {
-    let mut world = World::new(topic);
-    steps.iter().for_each(|step| world.step(*step));
+    World::new(topic).run(steps);
 }
 
 /// Returns the message of the check that fails, if one does.
 fn failure(topic: Topic, steps: &[Step]) -> Option<String> {
     let panic = catch_unwind(AssertUnwindSafe(|| run(topic, steps))).err()?;
+    // The panic may have left this thread marked as one that serves connections.
+    storage::fs::serving::while_serving(|| {});
     let text = panic.downcast_ref::<String>().map(String::as_str).or(panic.downcast_ref::<&str>().copied());
     Some(text.unwrap_or_default().to_owned())
 }

@@ -6,8 +6,23 @@ use bytes::Bytes;
 pub(super) struct Record {
     pub(super) offset: i64,
     pub(super) key: u8,
-    pub(super) is_tombstone: bool,
+    /// Decides the value and the headers. `None` is a tombstone.
+    pub(super) payload: Option<u8>,
     pub(super) timestamp: i64,
+}
+
+impl Record {
+    pub(super) fn is_tombstone(&self) -> bool {
+        self.payload.is_none()
+    }
+
+    pub(super) fn value(&self) -> Option<Vec<u8>> {
+        self.payload.map(|payload| vec![payload; 5 + usize::from(payload)])
+    }
+
+    pub(super) fn headers(&self) -> usize {
+        usize::from(self.payload.unwrap_or(0) % 2)
+    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -53,7 +68,7 @@ impl Batch {
     }
 }
 
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct List {
     pub(super) batches: Vec<Batch>,
 }
@@ -66,6 +81,13 @@ impl List {
     pub(super) fn truncate(&mut self, end: i64) {
         self.batches.retain(|batch| batch.end <= end);
         assert_eq!(self.end(), end, "the log ends within a batch, or after the list");
+    }
+
+    /// Continues as `other` does, which has the same batches below `offset`.
+    pub(super) fn switch_to(&mut self, mut other: Self, offset: i64) {
+        let shared = other.batches.iter_mut().zip(&self.batches).take_while(|(it, _)| it.end <= offset);
+        shared.for_each(|(batch, known)| batch.is_decided |= known.is_decided);
+        *self = other;
     }
 
     pub(super) fn decide(&mut self, producer_id: i64) {

@@ -1,6 +1,11 @@
 //! Scripts that the model has found, shrunk.
 
+mod crashes;
+mod damage;
+
 use super::run;
+use super::script::BackupKind::*;
+use super::script::Harm::*;
 use super::script::Policy::*;
 use super::script::Role::*;
 use super::script::Setting::*;
@@ -8,6 +13,7 @@ use super::script::Step::{self, *};
 use super::script::Stop::*;
 use super::script::Timestamps::*;
 use super::script::{DAY_MS, Topic};
+use super::world::World;
 
 fn write(producer: i64, commits: bool, dice: u8) -> Step {
     Write { producer, commits, dice }
@@ -85,7 +91,7 @@ fn a_power_cut_does_not_replace_a_log_by_a_partial_copy() {
         Failover,
         Maintain(Follower),
         Copy(Follower),
-        LoseFile { stop: PowerCut(116), pick: 88, is_removed: true },
+        Restart(Follower, PowerCut(116)),
     ];
     run(Topic { policy: CompactAndDelete, timestamps: Ordered, segment_bytes: 400 }, &steps);
 }
@@ -182,7 +188,7 @@ fn a_restored_log_does_not_wait_for_a_marker_that_was_compacted() {
         &compact,
         &fill,
         &compact,
-        &[Backup(Follower), Restore, Settle],
+        &[Backup(Follower, Atomic), Restore { has_leader: true }, Settle],
     ]
     .concat();
     run(Topic { policy: Compact, timestamps: Ordered, segment_bytes: 200 }, &steps);
@@ -195,12 +201,102 @@ fn a_follower_that_stops_while_it_starts_after_the_bucket_knows_the_open_transac
             write(1, false, 122),
             write(4, false, 47),
             End(1),
-            Backup(Follower),
+            Backup(Follower, Atomic),
             Settle,
             Upload,
             Retention(Leader),
         ];
-        let steps = [&before[..], &[Restore, StopWithin(Follower, stop, changes), Settle]].concat();
+        let steps =
+            [&before[..], &[Restore { has_leader: true }, StopWithin(Follower, stop, changes), Settle]]
+                .concat();
         run(Topic { policy: Tiered, timestamps: Ordered, segment_bytes: 200 }, &steps);
+    }
+}
+
+/// The marker at 7 is in the active segment, and the transaction's batch at 0 is only in the bucket.
+const ABORT_AFTER_THE_BUCKET: [Step; 10] = [
+    Write { producer: 0, commits: false, dice: 2 },
+    Write { producer: 4, commits: true, dice: 2 },
+    Write { producer: 4, commits: true, dice: 0 },
+    End(0),
+    Settle,
+    Upload,
+    Retention(Leader),
+    Retention(Follower),
+    Maintain(Leader),
+    Maintain(Follower),
+];
+
+#[test]
+fn a_move_of_an_empty_tiered_log_keeps_its_beginning() {
+    let follower_begins = [&ABORT_AFTER_THE_BUCKET[..], &[Reassign, Fetch(1), Fetch(1)]].concat();
+    let steps = [&follower_begins[..], &[Probe(Follower, 1), Move(Follower), Settle]].concat();
+    run(Topic { policy: Tiered, timestamps: Ordered, segment_bytes: 200 }, &steps);
+}
+
+#[test]
+fn a_resumed_move_syncs_its_topic_id() {
+    for changes in 0..16 {
+        let interrupted = [write(3, true, 52), Settle, StopWithin(Leader, Kill, changes), Copy(Leader)];
+        let steps = [&interrupted[..], &[Move(Leader), DeleteAndUndelete(Leader, Some(Clean))]].concat();
+        run(Topic { policy: Delete, timestamps: Missing, segment_bytes: 200 }, &steps);
+    }
+}
+
+#[test]
+fn a_segment_that_recovery_has_removed_does_not_return_behind_new_batches() {
+    let steps = [
+        write(3, true, 75),
+        Settle,
+        write(0, false, 86),
+        StopWithin(Leader, Kill, 2),
+        write(2, false, 71),
+        write(4, true, 28),
+        Misread(Leader, 91, 1),
+        End(0),
+        write(4, false, 107),
+        write(4, true, 0),
+        write(0, true, 232),
+    ];
+    for seed in 0..100 {
+        let cuts =
+            [Restart(Leader, PowerCut(seed)), write(1, true, 69), Probe(Leader, 1), write(1, true, 217)];
+        run(Topic { policy: Delete, timestamps: Ordered, segment_bytes: 200 }, &[&steps[..], &cuts].concat());
+    }
+}
+
+#[test]
+fn an_interrupted_swap_survives_the_next_rewrite() {
+    let before = [
+        write(0, false, 115),
+        write(3, false, 55),
+        write(0, true, 218),
+        write(4, true, 89),
+        Compaction(Leader),
+        End(0),
+        Settle,
+    ];
+    for changes in 40..80 {
+        let after = [Compaction(Leader), Maintain(Leader), Probe(Leader, 1), Misread(Leader, 22, 1)];
+        let steps = [&before[..], &[StopWithin(Leader, Kill, changes)], &after].concat();
+        run(Topic { policy: CompactAndDelete, timestamps: Ordered, segment_bytes: 400 }, &steps);
+    }
+}
+
+/// The producers have expired, so nothing in the last snapshot tells that the log has transactions.
+#[test]
+fn a_kill_during_a_truncation_forgets_no_abort() {
+    let before = [
+        write(2, false, 148),
+        Settle,
+        End(2),
+        write(4, true, 2),
+        write(4, true, 2),
+        Pass(8 * DAY_MS),
+        Failover,
+    ];
+    for changes in 0..40 {
+        let steps = [&before[..], &[StopWithin(Follower, Kill, changes), Fetch(1)]].concat();
+        run(Topic { policy: Tiered, timestamps: Missing, segment_bytes: 200 }, &steps);
     }
 }

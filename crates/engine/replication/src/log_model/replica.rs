@@ -1,44 +1,41 @@
-//! One replica: a node's logs on a simulated disk with two log directories, and the mishaps that can strike it.
+//! One replica: a node's logs on a simulated disk with two log directories.
 
-use std::io::IoSlice;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
 
-use model::{BrokerId, Millis, TopicPartition, Uuid};
-use parking_lot::Mutex;
-use storage::cleaner::{CleanerOptions, LogCleaner, Pace};
-use storage::fs::{Fs, Open};
-use storage::log_manager::{LogGuard, LogManagerOptions, LogOwners, RESTORED, Random, Redundancy};
+use model::{BatchBuilder, BrokerId, LeaderEpoch, Millis, TopicPartition, Uuid};
+use storage::cleaner::Pace;
+use storage::flush::FlushRound;
+use storage::fs::Fs;
+use storage::log_manager::{LogGuard, LogManagerError, LogManagerOptions, LogOwners, Random, Redundancy};
+use storage::scrub::Scrubber;
 use storage::sim_fs::SimFs;
+use storage::validate::ValidBatch;
 use storage::{LogConfig, LogManager, ManagedLog, SharedConfig};
 use timebase::Monotonic;
 
 use super::script::Stop;
+use super::watch::{image, reboot};
+use super::world::Promise;
 use crate::partition::copy_round;
 
-const DIRS: [&str; 2] = ["/a", "/b"];
+pub(super) const DIRS: [&str; 2] = ["/a", "/b"];
 const TOPIC_ID: Uuid = Uuid::from_u128(1 << 90);
+const OTHER_TOPIC_ID: Uuid = Uuid::from_u128(1 << 91);
 
 pub(super) type Failure = Box<dyn std::error::Error>;
 pub(super) type Outcome = Result<(), Failure>;
 
-/// Tells retention the topic's settings.
+/// Tells background work the topic's settings.
 pub(super) struct Owner(pub(super) LogConfig);
 
 impl LogOwners for Owner {
-    fn topic_of(&self, _: &TopicPartition) -> Option<(Uuid, SharedConfig)> {
-        Some((TOPIC_ID, self.0.clone().into()))
+    fn topic_of(&self, id: &TopicPartition) -> Option<(Uuid, SharedConfig)> {
+        (*id == partition()).then(|| (TOPIC_ID, self.0.clone().into()))
     }
 
-    fn open(
-        &self,
-        logs: &LogManager,
-        partition: &TopicPartition,
-        _: Uuid,
-        _: Millis,
-    ) -> Option<Arc<ManagedLog>> {
-        logs.get(partition)
+    fn open(&self, logs: &LogManager, id: &TopicPartition, _: Uuid, now: Millis) -> Option<Arc<ManagedLog>> {
+        logs.get_or_create(id, TOPIC_ID, self.0.clone(), now).ok()
     }
 }
 
@@ -56,9 +53,16 @@ impl Random for Counter {
     }
 }
 
-struct Unpaced(Millis);
+/// Never waits, and calls a function for each read or write.
+pub(super) struct Unpaced<'a>(pub(super) Millis, pub(super) &'a dyn Fn());
 
-impl Pace for Unpaced {
+impl Unpaced<'_> {
+    pub(super) fn at(now: i64) -> Self {
+        Self(Millis(now), &|| {})
+    }
+}
+
+impl Pace for Unpaced<'_> {
     fn now(&self) -> Millis {
         self.0
     }
@@ -67,7 +71,9 @@ impl Pace for Unpaced {
         Monotonic(self.0.0)
     }
 
-    fn did_io(&self, _: u64) {}
+    fn did_io(&self, _: u64) {
+        self.1();
+    }
 
     fn is_stopping(&self) -> bool {
         false
@@ -80,8 +86,11 @@ pub(super) struct Replica {
     pub(super) log: Arc<ManagedLog>,
     /// Counts its starts, like a broker epoch.
     pub(super) starts: i64,
-    /// The disk as it was when an armed stop struck.
-    struck: Arc<Mutex<Option<SimFs>>>,
+    /// It took its disk for a copy at its start, which makes a broker leave the ISR.
+    pub(super) is_restored: bool,
+    scrubbers: Vec<Scrubber>,
+    /// A flush that other steps overtake.
+    round: Option<FlushRound>,
 }
 
 impl Replica {
@@ -89,39 +98,54 @@ impl Replica {
         let fs = SimFs::new();
         fs.set_flushes_manually(true);
         reboot(&fs, 0);
-        let replica = Self::start(fs, 0, Redundancy::InSync, config, now);
+        let replica = Self::start(fs, 0, Promise::NONE, config, now).unwrap();
         replica.fs.sync_all();
         replica
     }
 
-    fn start(fs: SimFs, starts: i64, redundancy: Redundancy, config: &LogConfig, now: Millis) -> Self {
-        fs.heal();
+    pub(super) fn start(
+        fs: SimFs,
+        starts: i64,
+        promise: Promise,
+        config: &LogConfig,
+        now: Millis,
+    ) -> Result<Self, LogManagerError> {
         fs.set_time(now);
-        let options = LogManagerOptions {
-            log_dirs: DIRS.map(PathBuf::from).to_vec(),
-            metadata_log_dir: None,
-            node_id: BrokerId(1),
-            cluster_id: None,
-            random: &mut Counter(u128::from(starts.unsigned_abs() + 1) << 80),
-        };
-        let logs = Arc::new(LogManager::open(Arc::new(fs.clone()), options).unwrap());
-        logs.set_redundancy(&partition(), redundancy);
-        let log = logs.get_or_create(&partition(), TOPIC_ID, config.clone(), now).unwrap();
-        if logs.is_restored() {
+        let logs = Arc::new(open_manager(&fs, starts)?);
+        let is_restored = logs.is_restored();
+        logs.set_redundancy(&partition(), promise.redundancy);
+        if promise.may_be_deleted && !logs.has_log(&partition()) {
+            undelete(&logs, config, now);
+            // The log may have been refused as short, until the controller has stopped counting on it.
+            logs.set_redundancy(&partition(), promise.redundancy);
+            logs.retry_unreadable(&Owner(config.clone()), Millis(now.0 + 10_000));
+        }
+        let log = logs.get_or_create(&partition(), TOPIC_ID, config.clone(), now)?;
+        if is_restored {
             logs.clear_restored();
             logs.write_checkpoints();
         }
-        Self { fs, logs, log, starts, struck: Arc::default() }
+        let scrubbers = logs.dirs().iter().map(|dir| Scrubber::load(Arc::clone(&logs), Arc::clone(dir)));
+        let replica =
+            Self { scrubbers: scrubbers.collect(), fs, logs, log, starts, is_restored, round: None };
+        if promise.may_be_deleted {
+            replica.forget_deleted();
+        }
+        Ok(replica)
     }
 
-    pub(super) fn restart_from(&mut self, image: SimFs, is_in_sync: bool, config: &LogConfig, now: Millis) {
-        self.fs.observe(|_| {});
-        let redundancy = if is_in_sync { Redundancy::InSync } else { Redundancy::OutOfSync };
-        *self = Self::start(image, self.starts + 1, redundancy, config, now);
+    pub(super) fn check_promise(&self, promise: Promise) {
+        let log = self.lock();
+        let start = log.earliest_offset().0;
+        let end = log.log_end_offset().0;
+        let is_counted_on = promise.redundancy == Redundancy::InSync;
+        let may_be_short = self.is_restored && is_counted_on;
+        assert!(end >= promise.end || may_be_short, "the log ends at {end}, not {}", promise.end);
+        assert!(start >= promise.start.min(end), "the log starts at {start}, not {}", promise.start);
     }
 
     /// Returns the disk after a stop. After a clean one, the replica must restart.
-    pub(super) fn stop(&self, stop: Stop) -> SimFs {
+    pub(super) fn stop(&mut self, stop: Stop) -> SimFs {
         if stop == Stop::Clean {
             self.flush();
             self.logs.close(1);
@@ -129,24 +153,12 @@ impl Replica {
         image(&self.fs, stop, self.starts)
     }
 
-    /// Makes the disk's `changes`th change from now the last one. [`Self::disarm`] returns the disk at that moment.
-    pub(super) fn arm(&self, stop: Stop, changes: u64) {
-        let (struck, seen, starts) = (Arc::clone(&self.struck), AtomicU64::new(0), self.starts);
-        self.fs.observe(move |fs| {
-            if seen.fetch_add(1, Ordering::Relaxed) == changes {
-                *struck.lock() = Some(image(fs, stop, starts));
-            }
-        });
-    }
-
-    pub(super) fn disarm(&self) -> Option<SimFs> {
-        self.fs.observe(|_| {});
-        self.fs.heal();
-        self.struck.lock().take()
-    }
-
     pub(super) fn lock(&self) -> LogGuard<'_> {
         self.log.lock().unwrap()
+    }
+
+    pub(super) fn scrubber(&self) -> &Scrubber {
+        self.scrubbers.iter().find(|it| Arc::ptr_eq(it.dir(), self.log.dir())).unwrap()
     }
 
     /// Returns whether the broker would have taken the partition offline.
@@ -154,12 +166,33 @@ impl Replica {
         self.log.lock().is_err() || self.logs.dirs().iter().any(|dir| dir.is_offline())
     }
 
-    pub(super) fn flush(&self) {
+    pub(super) fn begin_flush(&mut self) {
+        if self.round.is_none() {
+            self.log.request_flush();
+            self.round = self.log.dir().flusher().begin_round();
+        }
+    }
+
+    pub(super) fn flush(&mut self) {
         self.log.request_flush();
-        while let Some(mut round) = self.log.dir().flusher().begin_round() {
+        while let Some(mut round) = self.round.take().or_else(|| self.log.dir().flusher().begin_round()) {
             round.sync();
             round.end();
         }
+    }
+
+    /// Flushes a batch of another log, which fills the journal.
+    pub(super) fn write_elsewhere(&mut self, now: Millis) {
+        let id = TopicPartition::new("other", 0);
+        self.logs.set_preferred_dir(&id, self.log.dir());
+        let config = LogConfig { flush_messages: 1, ..LogConfig::default() };
+        let Ok(other) = self.logs.get_or_create(&id, OTHER_TOPIC_ID, config, now) else { return };
+        let mut batch = BatchBuilder::new();
+        batch.push(now.0, None, Some(&[0; 100]), &[]);
+        let batch = ValidBatch::built_here(batch.build()).unwrap();
+        drop(other.lock().unwrap().append_as_leader(&batch, LeaderEpoch(0), now));
+        other.request_flush();
+        self.flush();
     }
 
     pub(super) fn maintain(&self, now: Millis) {
@@ -168,14 +201,8 @@ impl Replica {
         self.logs.remove_deleted();
     }
 
-    pub(super) fn compact(&self, now: Millis) {
-        // Only records in the log's own files are compacted, and maintenance syncs an idle log.
-        self.sync(now);
-        let options = CleanerOptions { dedupe_buffer_bytes: 1 << 12, ..CleanerOptions::default() };
-        LogCleaner::new(Arc::clone(&self.logs), options, 0).clean_filthiest(&Unpaced(now));
-    }
-
-    pub(super) fn sync(&self, now: Millis) {
+    /// Makes the log durable in its own files, as maintenance does with an idle one.
+    pub(super) fn sync(&mut self, now: Millis) {
         self.maintain(now);
         self.maintain(now);
         self.flush();
@@ -199,55 +226,56 @@ impl Replica {
         Ok(())
     }
 
-    /// Empties or removes one of the log's files in `image`, other than a segment.
-    pub(super) fn lose_file(&self, image: &SimFs, pick: usize, is_removed: bool) {
-        let dir = self.log.dir().path().join("orders-0");
-        let mut names = image.read_dir(&dir).unwrap_or_default();
-        names.retain(|name| !name.contains(".log") && name != "partition.metadata");
-        names.sort();
-        let Some(name) = pick.checked_rem(names.len()).map(|index| &names[index]) else { return };
-        let path = dir.join(name);
-        if is_removed {
-            image.remove_file(&path).unwrap();
-        } else {
-            image.open(&path, Open::Write).unwrap().set_len(0).unwrap();
-        }
-        image.sync_all();
+    pub(super) fn delete_and_undelete(&mut self, config: &LogConfig, now: Millis) -> Outcome {
+        delete_but_keep(&self.logs);
+        undelete(&self.logs, config, now);
+        self.log = self.logs.get_or_create(&partition(), TOPIC_ID, config.clone(), now)?;
+        self.forget_deleted();
+        Ok(())
+    }
+
+    /// Deletes the topic from a disk whose log is not open.
+    pub(super) fn delete_unopened(fs: &SimFs, starts: i64) {
+        delete_but_keep(&open_manager(fs, starts).unwrap());
+    }
+
+    pub(super) fn recreate(&mut self, config: &LogConfig, now: Millis) -> Outcome {
+        self.starts += 1;
+        self.logs.delete_later(&partition());
+        self.logs.finish_deletions();
+        self.forget_deleted();
+        self.log = self.logs.get_or_create(&partition(), TOPIC_ID, config.clone(), now)?;
+        Ok(())
+    }
+
+    /// Durably removes older directories of the log, which a later undelete could otherwise find.
+    pub(super) fn forget_deleted(&self) {
+        self.logs.release_deleted(TOPIC_ID);
+        self.logs.remove_deleted();
+        DIRS.iter().for_each(|dir| self.fs.sync_dir(Path::new(dir)).unwrap());
     }
 }
 
-impl Drop for Replica {
-    fn drop(&mut self) {
-        self.fs.observe(|_| {});
-    }
-}
-
-/// Returns a disk on which the backup was restored.
-pub(super) fn restore(backup: &SimFs, starts: i64) -> SimFs {
-    let image = backup.crash_of_process();
-    for dir in DIRS {
-        drop(image.open(&Path::new(dir).join(RESTORED), Open::CreateNew));
-    }
-    reboot(&image, starts + 1);
-    image
-}
-
-fn image(fs: &SimFs, stop: Stop, starts: i64) -> SimFs {
-    let image = match stop {
-        Stop::Kill => return fs.crash_of_process(),
-        Stop::Clean => fs.crash(0),
-        Stop::PowerCut(seed) => fs.crash(seed.into()),
+fn open_manager(fs: &SimFs, starts: i64) -> Result<LogManager, LogManagerError> {
+    let options = LogManagerOptions {
+        log_dirs: DIRS.map(PathBuf::from).to_vec(),
+        metadata_log_dir: None,
+        node_id: BrokerId(1),
+        cluster_id: None,
+        random: &mut Counter(u128::from(starts.unsigned_abs() + 1) << 80),
     };
-    image.heal();
-    reboot(&image, starts + 1);
-    image
+    LogManager::open(Arc::new(fs.clone()), options)
 }
 
-/// Changes the machine's boot id, by which recovery tells a power cut from a kill.
-fn reboot(fs: &SimFs, number: i64) {
-    let path = Path::new(platform::host::BOOT_ID_PATH);
-    fs.create_dir_all(path.parent().unwrap()).unwrap();
-    let file = fs.open(path, Open::CreateNew).or_else(|_| fs.open(path, Open::Write)).unwrap();
-    file.write_at(&[IoSlice::new(format!("{number:020}").as_bytes())], 0).unwrap();
-    fs.sync_all();
+fn delete_but_keep(logs: &LogManager) {
+    logs.keep_deleted(TOPIC_ID);
+    logs.delete_later(&partition());
+    logs.finish_deletions();
+}
+
+fn undelete(logs: &LogManager, config: &LogConfig, now: Millis) {
+    logs.schedule_undelete(&[partition()], TOPIC_ID);
+    logs.retry_unreadable(&Owner(config.clone()), now);
+    // A log without records has no files.
+    logs.allow_empty_restart(&partition());
 }

@@ -22,6 +22,8 @@ pub(super) enum Policy {
     Delete,
     Compact,
     CompactAndDelete,
+    /// An empty `cleanup.policy`.
+    Keep,
     Tiered,
 }
 
@@ -39,6 +41,12 @@ pub(super) enum Role {
     Follower,
 }
 
+impl Role {
+    pub(super) fn other(self) -> Self {
+        if self == Self::Leader { Self::Follower } else { Self::Leader }
+    }
+}
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Stop {
     Clean,
@@ -48,12 +56,41 @@ pub(super) enum Stop {
 }
 
 #[derive(Clone, Copy, Debug)]
+pub(super) enum Harm {
+    /// The number of the bit, which wraps around.
+    FlippedBit(u16),
+    /// To this many 256ths.
+    Cut(u8),
+    Removed,
+    /// All files with the same offset in their names.
+    SegmentRemoved,
+    /// The same, but the segment itself stays.
+    SegmentIndexesRemoved,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum BackupKind {
+    Atomic,
+    /// It has what a power cut with this seed would leave.
+    VolumeSnapshot(u8),
+    /// The segments that the log has gained since are copied just before the restore.
+    Interrupted,
+}
+
+#[derive(Clone, Copy, Debug)]
 pub(super) enum Setting {
-    /// Has no effect on a tiered topic.
+    /// See [`super::list::Record::payload`]. It also selects the compression.
+    Payload(u8),
+    SegmentBytes(i32),
+    SegmentMs(i64),
+    IndexIntervalBytes(i32),
+    IndexBytes(i32),
+    /// Has no effect on a tiered topic, and neither have those below.
     Policy(Policy),
     RetentionMs(i64),
     RetentionBytes(i64),
     MinLagMs(i64),
+    MaxLagMs(i64),
     DeleteRetentionMs(i64),
 }
 
@@ -72,21 +109,30 @@ pub(super) enum Step {
         producer: i64,
         back: usize,
     },
-    Flush(Role),
+    /// The producer's previous epoch sends a batch, and its coordinator a late marker.
+    Zombie(i64),
+    /// Writes to another log, which shares the flush journal.
+    WriteElsewhere(Role),
     /// The follower fetches once, at most these bytes.
     Fetch(usize),
+    /// Begins a flush, so that other steps overtake it.
+    BeginFlush(Role),
+    Flush(Role),
     /// Advances the high watermark, and waits for the follower unless it is `alone`.
     Commit {
         alone: bool,
     },
-    /// The follower catches up, and everything is flushed and committed.
+    /// Damage is repaired, the follower catches up, and everything is flushed and committed.
     Settle,
     /// The follower becomes the leader, if it has all committed records.
     Failover,
+    UncleanElection,
     /// Deletes this many 256ths of the committed records.
     DeleteRecords(u8),
     Retention(Role),
     Compaction(Role),
+    /// The setting changes after this many reads and writes of a compaction.
+    SetDuringCompaction(Role, Setting, u8),
     /// Writes the checkpoints, and removes the files of deleted segments.
     Maintain(Role),
     ExpireProducers(Role),
@@ -96,23 +142,38 @@ pub(super) enum Step {
     Copy(Role),
     /// Completes a move to the other log directory.
     Move(Role),
+    /// The topic is deleted and undeleted. After a stop, that happens before the log is opened.
+    DeleteAndUndelete(Role, Option<Stop>),
+    /// The follower's log is deleted and created again.
+    Reassign,
     Pass(i64),
     Set(Setting),
     Restart(Role, Stop),
-    /// The replica stops after this many disk changes of its next step that has any.
+    /// The replica stops after this many disk changes of its next step that writes.
     StopWithin(Role, Stop, u64),
     /// The same for a write that finds the disk full.
     FailWithin(Role, u64),
-    /// The follower stops, and one of its files without records is emptied or removed.
-    LoseFile {
-        stop: Stop,
-        pick: usize,
-        is_removed: bool,
+    /// The same for any disk change, such as a rename or a sync.
+    RefuseWithin(Role, u64),
+    /// Checks a crash after each disk change, in this many of the replica's next steps that write.
+    Probe(Role, u32),
+    /// Without a `stop`, the file is damaged while the node runs. The number of the file wraps around.
+    Damage {
+        role: Role,
+        stop: Option<Stop>,
+        file: usize,
+        harm: Harm,
     },
+    Scrub(Role),
+    /// The segment this many 256ths into the log is examined, and a read fails after this many others.
+    Misread(Role, u8, u8),
+    Repair,
     /// Takes a backup of the running node.
-    Backup(Role),
-    /// The follower is restored from its backup.
-    Restore,
+    Backup(Role, BackupKind),
+    /// The follower is restored from its backup. Without a leader, it is a candidate for an unclean election.
+    Restore {
+        has_leader: bool,
+    },
 }
 
 /// The weight of each kind of step, and how to draw one.
@@ -125,7 +186,7 @@ const ALWAYS: [Kind; 3] = [
 ];
 
 /// Each seed leaves some of these out and favours others, so that rare combinations occur.
-const SOMETIMES: [Kind; 24] = [
+const SOMETIMES: [Kind; 36] = [
     (3, |rng| Step::Retry { producer: rng.random_range(0..=TRANSACTIONAL), back: rng.random_range(0..5) }),
     (6, |rng| Step::Flush(role(rng))),
     (8, |rng| Step::Fetch(pick(rng, &[1, 300, 100_000]))),
@@ -143,13 +204,31 @@ const SOMETIMES: [Kind; 24] = [
     (2, |rng| Step::Move(role(rng))),
     (5, |rng| Step::Pass(pick(rng, &[1, 6 * MINUTE_MS, 90 * MINUTE_MS]))),
     (3, |rng| Step::Pass(pick(rng, &[DAY_MS + 1, 8 * DAY_MS]))),
-    (3, |rng| Step::Set(setting(rng))),
+    (4, |rng| Step::Set(setting(rng))),
     (4, |rng| Step::Restart(role(rng), stop(rng))),
     (4, |rng| Step::StopWithin(role(rng), crash(rng), changes(rng))),
     (4, |rng| Step::FailWithin(role(rng), changes(rng) / 2)),
-    (2, |rng| Step::LoseFile { stop: stop(rng), pick: rng.random_range(0..100), is_removed: rng.random() }),
-    (2, |rng| Step::Backup(role(rng))),
-    (2, |_| Step::Restore),
+    (3, |rng| Step::RefuseWithin(role(rng), changes(rng))),
+    (1, |rng| Step::Probe(role(rng), 1)),
+    (4, |rng| {
+        let stop = rng.random::<bool>().then(|| stop(rng));
+        Step::Damage { role: role(rng), stop, file: rng.random_range(0..1_000), harm: harm(rng) }
+    }),
+    (4, |rng| Step::Scrub(role(rng))),
+    (1, |rng| Step::Misread(role(rng), rng.random(), rng.random_range(0..3))),
+    (2, |_| Step::Repair),
+    (3, |rng| {
+        let snapshot = BackupKind::VolumeSnapshot(rng.random());
+        Step::Backup(role(rng), pick(rng, &[BackupKind::Atomic, BackupKind::Interrupted, snapshot]))
+    }),
+    (2, |rng| Step::Restore { has_leader: rng.random() }),
+    (1, |rng| Step::Zombie(rng.random_range(0..TRANSACTIONAL))),
+    (2, |rng| Step::WriteElsewhere(role(rng))),
+    (2, |rng| Step::BeginFlush(role(rng))),
+    (2, |_| Step::UncleanElection),
+    (2, |rng| Step::SetDuringCompaction(role(rng), setting(rng), rng.random_range(0..4))),
+    (1, |rng| Step::DeleteAndUndelete(role(rng), rng.random::<bool>().then(|| stop(rng)))),
+    (1, |_| Step::Reassign),
 ];
 
 pub(super) fn draw(seed: u64) -> (Topic, Vec<Step>) {
@@ -189,12 +268,37 @@ fn changes(rng: &mut StdRng) -> u64 {
     rng.random_range(0..end)
 }
 
+fn harm(rng: &mut StdRng) -> Harm {
+    let flip = Harm::FlippedBit(rng.random());
+    let cut = Harm::Cut(rng.random());
+    pick(
+        rng,
+        &[
+            flip,
+            flip,
+            flip,
+            cut,
+            Harm::Cut(0),
+            Harm::Removed,
+            Harm::SegmentRemoved,
+            Harm::SegmentIndexesRemoved,
+        ],
+    )
+}
+
 fn setting(rng: &mut StdRng) -> Setting {
-    match rng.random_range(0..5) {
-        0 => Setting::Policy(pick(rng, &[Policy::Delete, Policy::Compact, Policy::CompactAndDelete])),
+    use Policy::{Compact, CompactAndDelete, Delete, Keep};
+    match rng.random_range(0..12) {
+        0 | 11 => Setting::Policy(pick(rng, &[Delete, Delete, Compact, Compact, CompactAndDelete, Keep])),
         1 => Setting::RetentionMs(pick(rng, &[-1, 60 * MINUTE_MS, 7 * DAY_MS])),
         2 => Setting::RetentionBytes(pick(rng, &[-1, 1_000])),
         3 => Setting::MinLagMs(pick(rng, &[0, 60 * MINUTE_MS])),
+        4 => Setting::MaxLagMs(pick(rng, &[i64::MAX, 60 * MINUTE_MS])),
+        5 => Setting::Payload(rng.random_range(0..100)),
+        6 => Setting::SegmentBytes(pick(rng, &[200, 400, 2_000])),
+        7 => Setting::SegmentMs(pick(rng, &[10 * MINUTE_MS, 7 * DAY_MS])),
+        8 => Setting::IndexIntervalBytes(pick(rng, &[0, 150, 500])),
+        9 => Setting::IndexBytes(pick(rng, &[40, 10 << 20])),
         _ => Setting::DeleteRetentionMs(pick(rng, &[0, 60 * MINUTE_MS, DAY_MS])),
     }
 }

@@ -203,9 +203,8 @@ pub(crate) fn refuse(call: &str) {
     );
 }
 
-/// Runs `work` as a thread that serves connections would.
-#[cfg(test)]
-pub(crate) fn while_serving<T>(work: impl FnOnce() -> T) -> T {
+/// Runs `work` as a thread that serves connections would. For tests.
+pub fn while_serving<T>(work: impl FnOnce() -> T) -> T {
     begin(|work| work());
     let done = work();
     HAND_OVER.set(None);

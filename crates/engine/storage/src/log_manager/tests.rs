@@ -1,5 +1,4 @@
 mod case;
-mod crash_points;
 mod deletions;
 mod failing;
 mod gaps;

@@ -1,7 +1,7 @@
 //! Damage of every kind, and its repair.
 
+mod files;
 mod holes;
-mod sweep;
 
 use std::io::IoSlice;
 use std::path::PathBuf;

@@ -59,10 +59,6 @@ impl History {
         open.for_each(|record| record.kind = Kind::Ended(producer, marker, offset.0));
     }
 
-    pub(super) fn has_open_transaction(&self, producer: i64) -> bool {
-        self.written.iter().any(|record| record.kind == Kind::Open(producer))
-    }
-
     pub(super) fn note_cleaned(&mut self, end_offset: Offset, now: Millis, delete_retention_ms: i64) {
         self.cleaned.push((end_offset.0, now.0 + delete_retention_ms));
     }
@@ -82,10 +78,6 @@ impl History {
             }
         }
         self.cleaned.iter_mut().for_each(|(end, _)| *end = (*end).min(offset.0));
-    }
-
-    pub(super) fn newest_timestamp(&self) -> Option<i64> {
-        self.written.iter().map(|record| record.timestamp).max()
     }
 
     fn clean_up_to(&self) -> i64 {

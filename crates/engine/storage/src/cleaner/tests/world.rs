@@ -84,11 +84,8 @@ pub(super) struct World {
     /// Whether appends are made durable. If so, `commits` says whether they are also committed.
     pub(super) flushes: bool,
     pub(super) commits: bool,
-    pub(super) last_marker_at: i64,
     pub(super) leader_epoch: LeaderEpoch,
 }
-
-pub(super) const PRODUCERS: i64 = 4;
 
 impl World {
     pub(super) fn new(config: LogConfig) -> Self {
@@ -110,7 +107,6 @@ impl World {
             pace,
             flushes: true,
             commits: true,
-            last_marker_at: 0,
             leader_epoch: LeaderEpoch(1),
         }
     }
@@ -156,7 +152,6 @@ impl World {
         let has_epochs = producer % 2 == 1;
         let ids = (ProducerId(producer), ProducerEpoch(epoch + i16::from(has_epochs)));
         let version = if has_epochs { 2 } else { 0 };
-        self.last_marker_at = self.now().0;
         let info = self.log.lock().unwrap().append_marker(ids, end, version, self.leader_epoch, self.now());
         self.history.end_transaction(producer, marker, info.unwrap().base_offset);
         self.settle();

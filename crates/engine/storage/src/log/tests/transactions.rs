@@ -1,29 +1,12 @@
-//! Transactions in a log: random ones checked against a naive model, and each kind of rejection.
+//! Each kind of rejection of a transactional append.
 
-mod model;
-mod world;
-
-use ::model::{EndTxnMarker, LeaderEpoch, Millis, Offset, ProducerEpoch, ProducerId, TransactionMarker};
-use proptest::prelude::*;
+use model::{EndTxnMarker, LeaderEpoch, Millis, Offset, ProducerEpoch, ProducerId, TransactionMarker};
 
 use super::batches::{BatchOf, NOW, new_log};
 use crate::fs::Fs;
 use crate::log::{AppendError, Log, LogConfig};
 use crate::producer_state::ProducerError;
 use crate::sim_fs::SimFs;
-use world::{World, operation};
-
-proptest! {
-    #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::default() })]
-    #[test]
-    fn readers_see_what_a_naive_model_says(operations in prop::collection::vec(operation(), 1..150)) {
-        let mut world = World::new();
-        for operation in &operations {
-            world.step(operation);
-        }
-        world.read_everything();
-    }
-}
 
 const EPOCH: LeaderEpoch = LeaderEpoch(0);
 

@@ -1,0 +1,126 @@
+//! Damaged and removed files.
+
+use std::path::Path;
+
+use super::*;
+use crate::log_model::damage::files;
+use crate::log_model::script::{Harm, Role, Stop};
+
+/// Returns the step that harms the replica's first file whose name ends in `suffix`, after a stop that leaves all files.
+fn damage(world: &World, role: Role, stop: Option<Stop>, suffix: &str, harm: Harm) -> Step {
+    let all = files(&world.replica(role).fs, Path::new("/a"));
+    let file = all.iter().position(|path| path.to_string_lossy().ends_with(suffix)).expect("such a file");
+    Damage { role, stop, file, harm }
+}
+
+/// Harms each file in each way. The replica must then serve all that it had, by itself or with the other's help.
+#[test]
+fn no_damaged_file_makes_a_log_serve_anything_wrong() {
+    let transactions = [write(0, true, 2), write(1, false, 0), End(0), write(1, false, 5), End(1), Settle];
+    let history = [
+        &transactions[..],
+        &[DeleteRecords(60), Restart(Leader, Kill)],
+        &transactions,
+        &[Compaction(Follower), Maintain(Follower), write(3, true, 0), Settle],
+    ]
+    .concat();
+    let flips = (0..6).map(|index| FlippedBit(101 + 331 * index));
+    let harms: Vec<Harm> = flips.chain([Cut(128), Cut(0), Removed]).collect();
+    for (policy, stop) in [Delete, Compact].into_iter().flat_map(|it| [(it, Clean), (it, PowerCut(0))]) {
+        let intact = || {
+            let mut world = World::new(Topic { policy, timestamps: Ordered, segment_bytes: 400 });
+            world.run(&history);
+            world
+        };
+        let disk = intact().node(Follower).replica.stop(stop);
+        for (file, path) in files(&disk, Path::new("/a")).iter().enumerate() {
+            for harm in harms.iter().copied() {
+                println!("{policy:?}, {stop:?}: {harm:?} in {}", path.display());
+                let mut world = intact();
+                world.run(&[
+                    Damage { role: Follower, stop: Some(stop), file, harm },
+                    Scrub(Follower),
+                    Repair,
+                ]);
+                // The first segment begins with deleted records, and after a power cut the journal has the last ones too.
+                let name = path.to_string_lossy();
+                let is_needed = (name.ends_with(".log") || name.ends_with(".txnindex"))
+                    && !name.contains(&"0".repeat(20))
+                    && stop == Clean;
+                let is_replaced = world.node(Follower).harmed.is_none();
+                assert!(
+                    !is_needed || is_replaced || world.replica(Follower).log.dir().found_damage().count > 0
+                );
+                world.step(Settle);
+            }
+        }
+    }
+}
+
+#[test]
+fn a_tiered_log_that_loses_its_first_snapshot_does_not_serve_aborted_records() {
+    for role in [Leader, Follower] {
+        for (stop, afterwards) in
+            [(Some(PowerCut(1)), Repair), (None, Restart(role, PowerCut(1))), (None, Move(role))]
+        {
+            let mut world = World::new(Topic { policy: Tiered, timestamps: Ordered, segment_bytes: 200 });
+            world.run(&ABORT_AFTER_THE_BUCKET);
+            world.step(damage(&world, role, stop, ".snapshot", SegmentIndexesRemoved));
+            world.run(&[afterwards, Settle]);
+        }
+    }
+}
+
+#[test]
+fn the_repair_of_an_empty_active_segment_keeps_its_file() {
+    let steps = [write(3, true, 84), Failover, Settle, Misread(Follower, 0, 0), write(2, true, 141), Settle];
+    let steps = [&steps[..], &[Restart(Follower, PowerCut(0))]].concat();
+    run(Topic { policy: Delete, timestamps: Missing, segment_bytes: 1_000 }, &steps);
+}
+
+#[test]
+fn a_repair_does_not_roll_a_log_that_the_checkpoints_do_not_know() {
+    let steps = [write(0, false, 244), Fetch(1), Probe(Follower, 1), Misread(Follower, 15, 2)];
+    run(Topic { policy: Delete, timestamps: Missing, segment_bytes: 1_000 }, &steps);
+}
+
+#[test]
+fn a_first_segment_that_is_lost_before_the_checkpoints_count_it_is_damage() {
+    for policy in [Delete, Compact, Tiered] {
+        for (harm, is_flushed_first) in [(Removed, false), (SegmentRemoved, false), (Cut(0), true)] {
+            let mut world = World::new(Topic { policy, timestamps: Missing, segment_bytes: 200 });
+            world.run(&[write(3, false, 146), write(3, false, 177)]);
+            world.run(&[Settle][..usize::from(is_flushed_first)]);
+            world.run(&[write(1, true, 18), Flush(Leader), Fetch(100_000)]);
+            world.step(damage(&world, Leader, Some(Kill), ".log", harm));
+            world.step(Settle);
+        }
+    }
+}
+
+#[test]
+fn a_tiered_log_does_not_take_a_lost_segment_for_an_uploaded_one() {
+    let mut world = World::new(Topic { policy: Tiered, timestamps: Ordered, segment_bytes: 200 });
+    world.run(&[write(4, true, 0), Settle, Maintain(Follower), write(4, true, 0), write(4, true, 0), Settle]);
+    world.step(damage(&world, Follower, None, ".log", Removed));
+    world.run(&[Restart(Follower, PowerCut(1)), Settle]);
+}
+
+/// Flips bits of the producer's id, epoch and sequence number, in a batch that recovery replays without verifying all of the log.
+#[test]
+fn a_damaged_header_does_not_change_the_state_of_its_producer() {
+    for (byte, bit) in [(50, 0), (52, 4), (56, 1)] {
+        let mut world = World::new(Topic { policy: Delete, timestamps: Ordered, segment_bytes: 1_000 });
+        world.run(&[
+            write(3, true, 0),
+            write(4, true, 0),
+            Settle,
+            Maintain(Leader),
+            Maintain(Leader),
+            Flush(Leader),
+        ]);
+        world.step(Maintain(Leader));
+        world.step(damage(&world, Leader, Some(Kill), ".log", FlippedBit(8 * byte + bit)));
+        world.run(&[Retry { producer: 3, back: 0 }, Settle, write(3, true, 0), write(3, true, 0), Settle]);
+    }
+}
