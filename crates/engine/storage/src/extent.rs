@@ -6,8 +6,8 @@ use model::{BatchHeader, Offset};
 
 use crate::batch_cursor::BatchCursor;
 use crate::epoch_cache::LeaderEpochCache;
-use crate::gap_index::OffsetCheck;
-use crate::gap_limits::GapLimits;
+use crate::gaps::GapLimits;
+use crate::gaps::OffsetCheck;
 
 /// A part of a segment to verify, and what it must hold. Verification stops at the end of `positions` or of `offsets`,
 /// whichever it reaches first.

@@ -13,21 +13,28 @@
 //! A log without records exists only in memory: its directory and files are created by the first append.
 //! Writes are not durable until the files named by `flush_handle` have been synced and `mark_flushed` has
 //! been called. Only one flush may be in progress at a time.
+//!
+//! State lives in types with private fields, each with its own truncation and invariants: `durability`, `epochs` and `crate::gaps` in
+//! every log, and the parts of `stored` in one that has files. The other modules are operations on a [`Log`].
 
+mod active_file;
 mod append;
 mod append_error;
+mod backlog;
 mod catch_up;
 mod cleaning;
 mod copies;
 mod damaged;
 mod deep_check;
+mod derived;
+mod durability;
+mod epochs;
 mod flushing;
-mod gaps;
 mod hold;
 mod journaled;
 mod lost_markers;
+mod open;
 mod outcomes;
-mod padding;
 mod producers;
 mod read;
 mod removed_files;
@@ -39,11 +46,9 @@ mod tiered;
 mod timestamps;
 mod transactions;
 mod truncate;
-mod zeros;
+mod unsynced;
 
-use std::path::PathBuf;
 use std::sync::Arc;
-use std::sync::atomic::AtomicI64;
 
 pub use log_config::{
     CleanupPolicy, Hold, LogConfig, SchemaValidation, SubjectStrategy, TieredConfig, Writers,
@@ -53,13 +58,10 @@ use model::{LeaderEpoch, Millis, Offset, TopicPartition, Uuid};
 use crate::epoch_cache::LeaderEpochCache;
 pub use crate::error::StorageError;
 use crate::fs::Fs;
-use crate::gap_limits::GapLimits;
-use crate::journal::JournaledTail;
+use crate::gaps::{GapLimits, Gaps};
 use crate::location::LogLocation;
-use crate::pending_gaps::PendingGaps;
 use crate::producer_state::ProducerState;
 pub use crate::reader::{LogRead, LogSlice};
-use crate::recovery::{Facts, Loaded, Stop, load};
 pub use crate::recovery::{MissingRecords, OpenHint, RecoveryReport};
 use crate::shared_config::{ConfigView, SharedConfig};
 pub use append::AppendInfo;
@@ -69,6 +71,8 @@ pub(crate) use cleaning::{
     Changed as CleaningChanged, CleaningPlan, LastOfProducer, SealedFile, SegmentShape,
 };
 pub use copies::{CopiedBatches, InvalidCopy};
+use durability::Durability;
+use epochs::Epochs;
 pub use read::ReadBounds;
 pub use retention::{Expired, PendingDeletion};
 use stored::Stored;
@@ -86,24 +90,12 @@ pub struct Log {
     /// Offset of the first record on local disk.
     log_start_offset: Offset,
     log_end_offset: Offset,
-    recovery_point: Offset,
-    durable_end: Offset,
-    /// Upper bound on the offset that the direct sync in progress may report as durable. Lowered by a truncation,
-    /// or by a late transaction index entry, after the flush began.
-    flush_ceiling: AtomicI64,
-    /// Like `flush_ceiling`, for the background sync in progress.
-    settling_ceiling: AtomicI64,
-    /// The number of truncations, which identifies outdated tails. If the log is truncated to 100 while a tail with 100
-    /// to 109 is being journaled, that write does not make the new records at those offsets durable.
-    truncations: u64,
-    epochs: LeaderEpochCache,
+    durability: Durability,
+    gaps: Gaps,
+    epochs: Epochs,
     producers: ProducerState,
     /// `None` before the first append.
     stored: Option<Box<Stored>>,
-    /// Offset gaps that are not checkpointed yet. `durable_end` is capped at the first of them.
-    pending_gaps: Option<PendingGaps>,
-    /// The limits that recovery, compaction and repairs have set. [`Log::gap_limits`] adds the pending gaps and the deleted records.
-    declared_limits: GapLimits,
     /// A truncation or compaction failed halfway, so the files no longer match the in-memory state.
     failed: bool,
     /// See [`Log::refuse_changes`].
@@ -123,149 +115,6 @@ pub struct Log {
 }
 
 impl Log {
-    /// Opens the log in `dir`, or an empty log if the directory does not exist. After an unclean shutdown,
-    /// batches past the recovery point are verified, and the log is truncated at the first invalid one. A log
-    /// that ends before its recovery point opens too: the caller must check [`RecoveryReport::missing`]. So does one with
-    /// earlier [damage](Self::damage).
-    ///
-    /// # Errors
-    /// `Io`.
-    pub fn open(
-        fs: Arc<dyn Fs>,
-        dir: PathBuf,
-        partition: TopicPartition,
-        topic_id: Uuid,
-        config: LogConfig,
-        hint: OpenHint,
-        now: Millis,
-    ) -> Result<(Self, RecoveryReport), StorageError> {
-        Self::open_with(
-            LogLocation::new(fs, dir),
-            partition,
-            topic_id,
-            config,
-            Facts::of(hint, Stop::MachineDied),
-            &[],
-            now,
-        )
-    }
-
-    /// Like `open`, for when the process died but the machine stayed up. All its writes are then present,
-    /// durable or not, except that the last may be partial. The time taken does not depend on the length of
-    /// the log.
-    ///
-    /// # Errors
-    /// Same as `open`.
-    pub fn open_after_kill(
-        fs: Arc<dyn Fs>,
-        dir: PathBuf,
-        partition: TopicPartition,
-        topic_id: Uuid,
-        config: LogConfig,
-        hint: OpenHint,
-        now: Millis,
-    ) -> Result<(Self, RecoveryReport), StorageError> {
-        Self::open_with(
-            LogLocation::new(fs, dir),
-            partition,
-            topic_id,
-            config,
-            Facts::of(hint, Stop::ProcessDied),
-            &[],
-            now,
-        )
-    }
-
-    /// Like `open`, for the future log of a move between directories. Data that recovery removes is not
-    /// preserved.
-    ///
-    /// # Errors
-    /// Same as `open`.
-    pub(crate) fn open_copy(
-        fs: Arc<dyn Fs>,
-        dir: PathBuf,
-        partition: TopicPartition,
-        topic_id: Uuid,
-        config: LogConfig,
-        hint: OpenHint,
-        now: Millis,
-    ) -> Result<Self, StorageError> {
-        Self::open_with(
-            LogLocation::of_copy(fs, dir),
-            partition,
-            topic_id,
-            config,
-            Facts::of(hint, Stop::MachineDied),
-            &[],
-            now,
-        )
-        .map(|(log, _)| log)
-    }
-
-    /// Recovers the log from its own files, and then from the `journaled` tails of the previous process.
-    pub(crate) fn open_with(
-        location: LogLocation,
-        partition: TopicPartition,
-        topic_id: Uuid,
-        config: impl Into<SharedConfig>,
-        facts: Facts,
-        journaled: &[JournaledTail],
-        now: Millis,
-    ) -> Result<(Self, RecoveryReport), StorageError> {
-        let (location, config) = (Arc::new(location), config.into().view());
-        let own_tails: Vec<_> = journaled.iter().filter(|tail| tail.topic_id == topic_id).collect();
-        let Loaded {
-            log_start_offset,
-            log_end_offset,
-            recovery_point,
-            gaps,
-            segments_adjoin_from,
-            epochs,
-            producers,
-            files,
-            report,
-        } = load(&location, &config, facts, &own_tails, now)?;
-        let checkpointed_start = facts.log_start_offset.unwrap_or(Offset(0));
-        let tiered = config.tiered.map(|_| Tiered::beginning_at(checkpointed_start));
-        let mut log = Self {
-            location,
-            partition,
-            topic_id,
-            config,
-            log_start_offset,
-            log_end_offset,
-            recovery_point,
-            durable_end: recovery_point,
-            flush_ceiling: AtomicI64::new(i64::MAX),
-            truncations: 0,
-            settling_ceiling: AtomicI64::new(i64::MAX),
-            pending_gaps: gaps,
-            declared_limits: GapLimits {
-                // Without a summary, nothing tells which of the gaps are legitimate.
-                contiguous_from: facts.summary.map_or(log_end_offset, |it| it.contiguous_from),
-                segments_adjoin_from: segments_adjoin_from.unwrap_or_default(),
-            },
-            epochs,
-            producers,
-            stored: files.map(|files| Box::new(Stored::recovered(files, log_end_offset))),
-            failed: false,
-            is_closed: false,
-            side_files_are_hints: false,
-            may_pad: true,
-            held: None,
-            is_checkpointed: true,
-            tiered,
-        };
-        log.accept_unrecorded_holes(segments_adjoin_from.is_some());
-        log.find_emptied_segments()?;
-        if !journaled.is_empty() {
-            log.is_checkpointed = facts.is_checkpointed();
-            log.append_journaled(journaled, checkpointed_start, now)?;
-        }
-        log.check();
-        Ok((log, report))
-    }
-
     #[must_use]
     pub fn partition(&self) -> &TopicPartition {
         &self.partition
@@ -356,14 +205,29 @@ impl Log {
     /// Returns the offset below which all records are durable in the log's own files.
     #[must_use]
     pub fn recovery_point(&self) -> Offset {
-        self.recovery_point
+        self.durability.recovery_point()
     }
 
     /// Returns the offset below which all records are durable. Records after an offset gap also need a
     /// checkpoint, which [`ManagedLog`](crate::ManagedLog) writes.
     #[must_use]
     pub fn durable_end(&self) -> Offset {
-        self.pending_gaps.map_or(self.durable_end, |gaps| gaps.from.min(self.durable_end))
+        let end = self.durability.end();
+        self.gaps.pending().map_or(end, |gaps| gaps.from.min(end))
+    }
+
+    /// Returns the offsets from which a gap is damage.
+    pub(crate) fn gap_limits(&self) -> GapLimits {
+        self.gaps.limits(self.log_start_offset)
+    }
+
+    pub(crate) fn gaps_mut(&mut self) -> &mut Gaps {
+        &mut self.gaps
+    }
+
+    /// Disables padding. For a log without a log manager, whose padding would never be trimmed.
+    pub fn never_pad(&mut self) {
+        self.may_pad = false;
     }
 
     /// Returns the total size of the segments from the log start offset on, excluding indexes.
@@ -408,11 +272,7 @@ impl Log {
 
     /// Records that leader epoch `epoch` starts at the log end offset.
     pub fn assign_epoch_start(&mut self, epoch: LeaderEpoch) {
-        if self.epochs.assign(epoch, self.log_end_offset)
-            && let Some(stored) = &mut self.stored
-        {
-            stored.epochs_changed = true;
-        }
+        self.epochs.assign(epoch, self.log_end_offset);
     }
 
     /// Gives this complete copy of `original` the same log start offset, `contiguous_from` and leader epochs.
@@ -421,9 +281,8 @@ impl Log {
     /// has removed its batches before 150.
     pub(crate) fn adopt_history(&mut self, original: &Self) {
         self.log_start_offset = self.log_start_offset.max(original.log_start_offset).min(self.log_end_offset);
-        self.allow_gaps(original.gap_limits().contiguous_from);
-        self.epochs = original.epochs.clone();
-        self.stored.iter_mut().for_each(|stored| stored.epochs_changed = true);
+        self.gaps.allow_gaps(original.gap_limits().contiguous_from);
+        self.epochs.replace(original.epochs.clone());
     }
 
     /// Takes over from the log that this one has replaced: its start, its tiering state, and its producers, which may include those of
@@ -438,7 +297,7 @@ impl Log {
         match &mut self.stored {
             // That snapshot is the log's beginning, and rewriting it is not atomic.
             Some(_) if follows_remote && self.log_start_offset == self.log_end_offset => {}
-            Some(stored) => stored.snapshot_offset = Offset::NONE,
+            Some(stored) => stored.derived.set_snapshot_offset(Offset::NONE),
             // There were no files.
             None => self.epochs = before.epochs,
         }
@@ -451,12 +310,10 @@ impl Log {
     /// # Panics
     /// If the offsets are out of order, which indicates a bug in this module.
     pub fn check(&self) {
-        let (start, point, end) = (self.log_start_offset, self.recovery_point, self.log_end_offset);
-        let durable = self.durable_end;
-        assert!(
-            start <= end && point <= durable && durable <= end,
-            "start {start}, recovery point {point}, durable end {durable}, end {end}"
-        );
+        let end = self.log_end_offset;
+        assert!(self.log_start_offset <= end, "start {}, end {end}", self.log_start_offset);
+        self.durability.check(end);
+        self.gaps.check(end);
         if let Some(stored) = &self.stored {
             stored.check(end);
         }

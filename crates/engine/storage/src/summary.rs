@@ -9,7 +9,7 @@ use model::{Offset, Uuid};
 use crate::checkpoint::Word;
 use crate::epoch_cache::LeaderEpochCache;
 use crate::error::StorageError;
-use crate::gap_limits::GapLimits;
+use crate::gaps::GapLimits;
 use crate::segment::Segment;
 
 /// Stored with the log's checkpointed offsets.

@@ -8,7 +8,7 @@ use model::{BatchHeader, Millis, Offset};
 use super::Pace;
 use crate::error::StorageError;
 use crate::fs::File;
-use crate::gap_index::GapIndexWriter;
+use crate::gaps::GapIndexWriter;
 use crate::location::LogLocation;
 use crate::segment::Segment;
 use crate::txn_index::AbortedTxn;

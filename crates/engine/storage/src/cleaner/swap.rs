@@ -106,7 +106,7 @@ fn store_checkpoints(
     // A repaired segment can end early. Suppose that it covers 100 to 199, and is copied from a replica whose segment
     // covers 100 to 299. Compaction keeps only the last batch of a segment for certain, so that replica may lack 199.
     if new.end_before(end)? < end {
-        log.lock()?.allow_holes(end);
+        log.lock()?.gaps_mut().allow_holes(end);
     }
     log.store_recovery_point(end)?;
     let file = log.lock()?.prepare_tombstone_removal(removed_below)?;

@@ -13,14 +13,14 @@ use bytes::Bytes;
 use model::batch::{BATCH_HEADER_LEN, BatchHeader, Batches, check_crc};
 use model::{LeaderEpoch, Millis, Offset, clamp};
 
+use super::active_file::Load;
 use super::stored::Stored;
-use super::{AppendError, Log, PendingGaps, StorageError};
+use super::{AppendError, Log, StorageError};
 use crate::batch_cursor::BatchCursor;
-use crate::epoch_cache::{LeaderEpochCache, replace_checkpoint};
+use crate::epoch_cache::LeaderEpochCache;
 use crate::fs::serving::run_blocking;
 use crate::fs::{File, Open, read_exact_at, remove_if_exists};
 use crate::location::LOG_SUFFIX;
-use crate::newest::NewestBatches;
 use crate::partition_metadata::{PARTITION_METADATA, encode_topic_id, load_topic_id};
 use crate::producer_state::expiry::Appended;
 use crate::segment::Segment;
@@ -250,13 +250,11 @@ impl Log {
         let written = self.write_in_segment(headers, parts, bytes, now);
         if let Some(epochs) = epochs_before.filter(|_| written.is_err()) {
             // Restore the epochs, or a retry of the same batches would be rejected.
-            self.epochs = epochs;
-            self.stored.iter_mut().for_each(|stored| stored.epochs_changed = true);
+            self.epochs.replace(epochs);
         }
         written?;
         self.log_end_offset = last.next_offset();
         let Some(stored) = &mut self.stored else { return Ok(()) };
-        stored.appended = Some(now);
         if let Some(files) = stored.active_mut().maybe_write_out() {
             files.into_iter().for_each(|file| stored.unsynced.grown_index(last.base_offset, file));
         }
@@ -272,8 +270,7 @@ impl Log {
         if last.last_offset().0 - self.log_end_offset.0 <= i64::from(i32::MAX) {
             return self.log_end_offset;
         }
-        self.declared_limits.segments_adjoin_from =
-            self.declared_limits.segments_adjoin_from.max(first.base_offset);
+        self.gaps.count_as_holes(first.base_offset);
         first.base_offset
     }
 
@@ -286,49 +283,23 @@ impl Log {
         now: Millis,
     ) -> Result<(), StorageError> {
         self.store_epochs()?;
-        let hold = self.config.flush_messages != i64::MAX;
         let Some(stored) = &mut self.stored else { return Ok(()) };
-        let file = match &stored.held {
-            Some(held) => Arc::clone(held),
-            None => stored.active().file()?,
-        };
-        let position = stored.active().size;
-        let padding = if self.may_pad { stored.pad(&*file, bytes, &self.config, now) } else { [&[][..]; 2] };
-        let padding_bytes = padding.iter().map(|part| part.len() as u64).sum::<u64>();
-        let written = match padding_bytes {
-            0 => file.write_at(parts, position),
-            _ => file.write_at(&[parts, &padding.map(IoSlice::new)].concat(), position),
-        };
-        if let Err(error) = written {
-            let path = stored.active().path();
-            self.undo_write(&*file);
-            return Err(StorageError::io(&path, error));
+        let load = Load { config: &self.config, bytes_per_sync: stored.backlog.bytes_per_sync(), now };
+        let (file, segment) = stored.file_and_segment();
+        file.write(segment, parts, self.may_pad.then_some(load), self.config.flush_messages != i64::MAX)?;
+        file.keep_copy(segment, parts, self.durability.end() < self.log_end_offset);
+        if segment.size == 0 {
+            segment.created = now;
         }
-        if hold && stored.held.is_none() {
-            stored.held = Some(file);
-        }
-        stored.file_len = stored.file_len.max(position + bytes + padding_bytes);
-        if position == 0 {
-            stored.active_mut().created = now;
-        }
-        let budget = &self.location.fs.file_cache().newest_batches;
-        NewestBatches::append(
-            &mut stored.newest,
-            parts,
-            position,
-            self.durable_end < self.log_end_offset,
-            budget,
-        );
-        stored.unflushed_bytes += bytes;
-        stored.new_bytes += bytes;
-        stored.bytes_since_snapshot += bytes;
         let mut next = self.log_end_offset;
         for header in headers {
-            PendingGaps::add(&mut self.pending_gaps, next, header);
-            stored.recent.push(next, stored.active().size);
+            self.gaps.note_batch(next, header);
+            file.note_batch(next, segment.size, now);
             next = header.next_offset();
-            stored.active_mut().add(header, self.config.index_interval_bytes);
+            segment.add(header, self.config.index_interval_bytes);
         }
+        stored.backlog.add(bytes);
+        stored.derived.add(bytes);
         Ok(())
     }
 
@@ -340,8 +311,8 @@ impl Log {
         let before = self.epochs.clone();
         for header in headers {
             let epoch = header.partition_leader_epoch;
-            if self.epochs.latest() < Some(epoch) && self.epochs.assign(epoch, header.base_offset) {
-                self.stored.iter_mut().for_each(|stored| stored.epochs_changed = true);
+            if self.epochs.latest() < Some(epoch) {
+                self.epochs.assign(epoch, header.base_offset);
             }
         }
         Some(before)
@@ -350,14 +321,11 @@ impl Log {
     /// Replaces the epoch checkpoint if the epochs have changed. Does not sync: a checkpoint lost in a crash
     /// is rebuilt from the batches.
     pub(super) fn store_epochs(&mut self) -> Result<(), StorageError> {
-        let Some(stored) = self.stored.as_mut().filter(|stored| stored.epochs_changed) else { return Ok(()) };
-        let file = run_blocking(|| replace_checkpoint(&self.location, &self.epochs))?;
-        stored.epochs_changed = false;
-        if self.side_files_are_hints {
-            return Ok(());
+        let Some(stored) = &mut self.stored else { return Ok(()) };
+        if let Some(file) = self.epochs.store(&self.location)?.filter(|_| !self.side_files_are_hints) {
+            stored.unsynced.file(self.log_end_offset, file);
+            stored.unsynced.dir(self.log_end_offset);
         }
-        stored.unsynced.file(self.log_end_offset, file);
-        stored.unsynced.dir(self.log_end_offset);
         Ok(())
     }
 
@@ -374,7 +342,7 @@ impl Log {
         }
         stored.unsynced.dir(self.log_end_offset);
         stored.unsynced.parent(self.log_end_offset);
-        stored.epochs_changed = true;
+        self.epochs.mark_changed();
         self.stored = Some(Box::new(stored));
         Ok(())
     }
@@ -418,7 +386,7 @@ impl Log {
         const INTERVAL_MS: u64 = 600_000;
         const SMALL_BYTES: u64 = 16 << 20;
         let small = self.stored.as_ref().filter(|stored| stored.active().size < SMALL_BYTES);
-        small.and_then(|stored| stored.purged_at).is_some_and(|at| now.0.abs_diff(at.0) < INTERVAL_MS)
+        small.and_then(|stored| stored.file.purged_at()).is_some_and(|at| now.0.abs_diff(at.0) < INTERVAL_MS)
     }
 
     /// Applies Kafka's roll conditions: the segment is too large or too old, an index is full, or the offsets
@@ -469,7 +437,7 @@ impl Log {
     /// Returns whether the log may roll. A fully durable log needs no checkpoint entry, since nothing can be
     /// lost.
     pub(super) fn may_roll(&self) -> bool {
-        self.is_checkpointed || self.recovery_point == self.log_end_offset
+        self.is_checkpointed || self.durability.recovery_point() == self.log_end_offset
     }
 
     /// Returns whether the batches fit the format's limits in the active segment, regardless of its
@@ -518,10 +486,7 @@ impl Log {
         let new_len = created.inspect_err(|_| self.failed |= segment.remove().is_err())?;
         stored.segments.push(segment);
         stored.unsynced.dir(base_offset);
-        stored.forget_recent();
-        stored.held = None;
-        stored.file_len = new_len;
-        stored.purged_at = purged_at;
+        stored.file.restart(new_len, purged_at);
         Ok(())
     }
 }
@@ -529,20 +494,13 @@ impl Log {
 impl Stored {
     /// Completes the active segment's indexes and cuts off its padding. It can still be appended to.
     fn seal_active(&mut self, end: Offset) -> Result<(), StorageError> {
-        self.forget_zeros();
-        let file_len = self.file_len;
-        let active = self.active_mut();
-        let size = active.size;
-        if size == 0 {
+        let (file, segment) = self.file_and_segment();
+        file.forget_zeros();
+        if segment.size == 0 {
             return Ok(());
         }
-        let mut files = active.seal()?;
-        let file = active.file()?;
-        if file_len > size {
-            file.set_len(size).map_err(|error| StorageError::io(&active.path(), error))?;
-        }
-        self.file_len = size;
-        files.push(file);
+        let mut files = segment.seal()?;
+        files.push(file.trim(segment)?);
         files.into_iter().for_each(|file| self.unsynced.file(end, file));
         Ok(())
     }

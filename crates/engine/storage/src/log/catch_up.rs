@@ -7,23 +7,11 @@
 //!
 //! Until then the log stays readable, and every write fails with the OS error.
 
-use std::sync::atomic::Ordering;
-
 use super::stored::Stored;
 use super::{Log, StorageError};
-use crate::fs::File;
-use crate::fs::serving::run_blocking;
 use crate::txn_index::AbortedTxn;
 
 impl Log {
-    /// Truncates the bytes left by a failed write, or records that they are still there.
-    pub(super) fn undo_write(&mut self, file: &dyn File) {
-        let Some(stored) = &mut self.stored else { return };
-        stored.forget_zeros();
-        stored.file_len = stored.active().size;
-        stored.has_torn_end = run_blocking(|| file.set_len(stored.file_len)).is_err();
-    }
-
     /// Completes the work that earlier writes left unfinished on a full or read-only disk. Until that
     /// succeeds, nothing is appended and no segment is sealed.
     ///
@@ -31,19 +19,13 @@ impl Log {
     /// `Io`: the disk is still full or read-only.
     pub(crate) fn catch_up(&mut self) -> Result<(), StorageError> {
         let Some(stored) = self.stored.as_mut().filter(|stored| stored.is_behind()) else { return Ok(()) };
-        let path = stored.active().path();
-        let failed = |error| StorageError::io(&path, error);
-        if stored.has_torn_end {
-            let (file, len) = (stored.active().file()?, stored.active().size);
-            run_blocking(|| file.set_len(len)).map_err(failed)?;
-            stored.has_torn_end = false;
-        }
-        while let Some(aborted) = stored.unindexed.first().copied() {
+        let (file, segment) = stored.file_and_segment();
+        file.cut_torn_end(segment)?;
+        while let Some(aborted) = stored.derived.unindexed().first().copied() {
             stored.index(aborted)?;
-            stored.unindexed.remove(0);
+            stored.derived.mark_indexed();
             // A flush already in progress does not sync this entry.
-            self.flush_ceiling.fetch_min(aborted.last_offset.0, Ordering::Relaxed);
-            self.settling_ceiling.fetch_min(aborted.last_offset.0, Ordering::Relaxed);
+            self.durability.limit_syncs(aborted.last_offset);
         }
         Ok(())
     }
@@ -57,7 +39,7 @@ impl Log {
 impl Stored {
     /// Returns whether a write left work unfinished.
     fn is_behind(&self) -> bool {
-        self.has_torn_end || !self.unindexed.is_empty()
+        self.file.has_torn_end() || !self.derived.unindexed().is_empty()
     }
 
     /// Records a transaction aborted by a marker in the active segment.
@@ -66,9 +48,10 @@ impl Stored {
     /// The transaction is not in the index yet. Readers still see it as aborted.
     pub(super) fn note_aborted(&mut self, aborted: AbortedTxn) -> Result<(), StorageError> {
         // Index entries must be in marker order.
-        let indexed = if self.unindexed.is_empty() { self.index(aborted) } else { Ok(()) };
-        if indexed.is_err() || !self.unindexed.is_empty() {
-            self.unindexed.push(aborted);
+        let is_next = self.derived.unindexed().is_empty();
+        let indexed = if is_next { self.index(aborted) } else { Ok(()) };
+        if indexed.is_err() || !is_next {
+            self.derived.add_unindexed(aborted);
         }
         indexed
     }

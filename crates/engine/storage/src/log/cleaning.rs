@@ -79,7 +79,7 @@ impl Log {
         };
         let age = |time: Millis| now.0.saturating_sub(time.0);
         // After a restart, only the timestamps tell the age. A backfill must not roll at every check because of them.
-        let is_idle = stored.appended.is_none_or(|appended| age(appended) > IDLE_MS);
+        let is_idle = stored.file.appended().is_none_or(|appended| age(appended) > IDLE_MS);
         let active = stored.active_mut();
         let is_old = |timestamp: i64| timestamp >= 0 && age(Millis(timestamp)) > max_lag;
         let is_overdue =
@@ -153,7 +153,7 @@ impl Log {
             log_start_offset: self.log_start_offset,
             log_end_offset: self.log_end_offset,
             last_stable_offset: last_stable_offset.min(high_watermark),
-            recovery_point: self.recovery_point,
+            recovery_point: self.durability.recovery_point(),
             active_base_offset,
             cleaned_up_to,
             retained_tombstones,
@@ -236,7 +236,7 @@ impl Log {
     ) -> Result<Result<Vec<Segment>, Changed>, StorageError> {
         let Some(stored) = &mut self.stored else { return Ok(Err(Changed)) };
         let Some(first) = old.first() else { return Ok(Err(Changed)) };
-        *stored.hashed_aborts.get_mut() = None;
+        stored.derived.forget_hash();
         let start = stored.segments.partition_point(|segment| segment.base_offset < first.base_offset);
         let is_same = |(segment, shape): (&Segment, &SegmentShape)| {
             segment.base_offset == shape.base_offset && segment.size == shape.bytes
@@ -251,7 +251,9 @@ impl Log {
         }
         let swap = self.location.staged(SWAP_SUFFIX);
         new.rename_files(&swap)?;
-        stored.had_unknown_outcomes |= new.unknown_outcomes.is_some();
+        if new.unknown_outcomes.is_some() {
+            stored.derived.note_unknown_outcomes();
+        }
         stored.tombstones.removed(removed_below);
         let replaced = stored.segments.splice(start..start + old.len(), [new.at(&swap)]).collect();
         self.check();
@@ -284,7 +286,7 @@ impl Log {
 
     /// Removes the producer snapshots at these offsets, where segments no longer begin.
     pub(crate) fn remove_snapshots_at(&self, offsets: impl Iterator<Item = Offset>) {
-        let newest = self.stored.as_ref().map(|stored| stored.snapshot_offset);
+        let newest = self.stored.as_ref().map(|stored| stored.derived.snapshot_offset());
         for offset in offsets.filter(|offset| Some(*offset) != newest) {
             let path = self.location.path(offset, SNAPSHOT_SUFFIX);
             if let Err(error) = remove_if_exists(&*self.location.fs, &path) {

@@ -99,7 +99,7 @@ impl Log {
 
     /// Returns whether the batches of `extent` may have been removed or replaced since it was taken.
     pub(crate) fn is_outdated(&self, extent: &Extent) -> bool {
-        extent.truncations != self.truncations
+        extent.truncations != self.durability.truncations()
     }
 
     /// Checks the base offset of the batch at which a read of `extent` starts. The extent has taken it from that batch's header.
@@ -122,7 +122,7 @@ impl Log {
     pub(super) fn extent_of(&self, segment: &Segment, end: Offset) -> Extent {
         let limits = self.gap_limits();
         Extent {
-            truncations: self.truncations,
+            truncations: self.durability.truncations(),
             offset_check: (segment.base_offset < limits.contiguous_from).then(|| segment.offset_check(end)),
             ..Extent::of_segment(segment.base_offset..end, segment.size, limits)
         }
@@ -165,7 +165,7 @@ impl Log {
                 }
             }
         }
-        self.allow_gaps(end);
+        self.gaps.allow_gaps(end);
         Ok(())
     }
 
@@ -211,11 +211,12 @@ impl Log {
 
     /// Adds the leader epochs of repaired batches that precede all known epochs.
     pub(crate) fn derive_first_epochs(&mut self) -> Result<(), StorageError> {
-        let Some(stored) = &mut self.stored else { return Ok(()) };
+        let Some(stored) = &self.stored else { return Ok(()) };
         let derive = || with_earlier_epochs(self.epochs.clone(), &stored.segments, self.log_start_offset);
         let epochs = Exemption::Rebuilding.run(derive)?;
-        stored.epochs_changed |= epochs != self.epochs;
-        self.epochs = epochs;
+        if epochs != *self.epochs {
+            self.epochs.replace(epochs);
+        }
         self.store_epochs()
     }
 

@@ -1,14 +1,15 @@
 //! Collects the files that a flush must sync, records its result, and closes a log cleanly.
 
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 
 use model::Offset;
 
-use super::stored::LogPosition;
+use super::backlog::LogPosition;
+use super::durability::SyncKind;
 use super::{Log, StorageError, Stored};
 use crate::flush_target::FlushHandle;
 use crate::fs::File;
+use crate::segment::Segment;
 
 /// Unflushed size that triggers a flush. It roughly bounds how much recovery must scan after a crash.
 const UNFLUSHED_BYTES_MAX: u64 = 64 << 20;
@@ -18,20 +19,24 @@ impl Log {
     /// `mark_flushed`.
     #[must_use]
     pub fn flush_handle(&self) -> FlushHandle {
-        self.flush_ceiling.store(i64::MAX, Ordering::Relaxed);
-        let Some(stored) = &self.stored else { return FlushHandle::nothing(self.recovery_point) };
+        self.durability.begin_sync(SyncKind::Direct);
+        let Some(stored) = &self.stored else {
+            return FlushHandle::nothing(self.durability.recovery_point());
+        };
         let handle = self.unsynced(stored);
         let (segment, position) = (stored.active().base_offset, stored.active().size);
         let end = LogPosition { segment, position, offset: self.log_end_offset };
-        *stored.flushing_end.lock() = (handle.up_to != Offset::NONE).then_some(end);
+        stored.backlog.begin_flush((handle.up_to != Offset::NONE).then_some(end));
         handle
     }
 
     /// Like `flush_handle`, for a concurrent background sync. Afterwards call `mark_settled`.
     #[must_use]
     pub fn settling_handle(&self) -> FlushHandle {
-        self.settling_ceiling.store(i64::MAX, Ordering::Relaxed);
-        let Some(stored) = &self.stored else { return FlushHandle::nothing(self.recovery_point) };
+        self.durability.begin_sync(SyncKind::Background);
+        let Some(stored) = &self.stored else {
+            return FlushHandle::nothing(self.durability.recovery_point());
+        };
         let handle = self.unsynced(stored);
         stored.unsynced.begin_settling(handle.up_to != Offset::NONE);
         handle
@@ -50,14 +55,14 @@ impl Log {
     }
 
     fn unsynced(&self, stored: &Stored) -> FlushHandle {
-        if self.pending_gaps.is_some() && !stored.unindexed.is_empty() {
+        if self.gaps.pending().is_some() && !stored.derived.unindexed().is_empty() {
             // The recovery point would have to pass the gap but not the unindexed abort. Waiting requests
             // keep waiting.
             return FlushHandle::nothing(Offset::NONE);
         }
         let mut files: Vec<_> = stored.unsynced.files().map(Arc::clone).collect();
-        if self.recovery_point < self.log_end_offset {
-            match stored.held.as_ref().map_or_else(|| stored.active().file(), |held| Ok(Arc::clone(held))) {
+        if self.durability.recovery_point() < self.log_end_offset {
+            match stored.file.file(stored.active()) {
                 Ok(file) => files.push(file),
                 // An empty handle makes nothing durable, so waiting requests keep waiting.
                 Err(error) => {
@@ -72,72 +77,85 @@ impl Log {
 
     /// Records that all files of a `flush_handle` ending at `up_to` are synced. Records that were truncated since do not count.
     pub fn mark_flushed(&mut self, up_to: Offset) {
-        let ceiling = Offset(self.flush_ceiling.load(Ordering::Relaxed));
-        let up_to = up_to.min(ceiling).min(self.log_end_offset);
-        self.durable_end = self.durable_end.max(up_to);
+        let up_to = self.durability.end_sync(SyncKind::Direct, up_to.min(self.log_end_offset));
         if let Some(stored) = &mut self.stored {
-            let end = stored.flushing_end.get_mut().take().filter(|_| ceiling == Offset(i64::MAX));
-            stored.tail_start = stored.tail_start.max(end);
+            stored.backlog.end_flush(self.durability.is_undisturbed(SyncKind::Direct));
         }
         self.mark_synced(up_to);
     }
 
     /// Records that all files of a `settling_handle` ending at `up_to` are synced.
     pub fn mark_settled(&mut self, up_to: Offset) {
-        let ceiling = Offset(self.settling_ceiling.load(Ordering::Relaxed));
-        let up_to = up_to.min(ceiling).min(self.log_end_offset);
-        self.durable_end = self.durable_end.max(up_to);
+        let up_to = self.durability.end_sync(SyncKind::Background, up_to.min(self.log_end_offset));
         self.mark_synced(up_to);
-        if let Some(stored) = self.stored.as_mut().filter(|_| ceiling == Offset(i64::MAX)) {
+        if let Some(stored) =
+            self.stored.as_mut().filter(|_| self.durability.is_undisturbed(SyncKind::Background))
+        {
             stored.unsynced.settled();
         }
     }
 
     fn mark_synced(&mut self, up_to: Offset) {
-        let unindexed = self.stored.as_ref().and_then(|stored| stored.unindexed.first());
+        let unindexed = self.stored.as_ref().and_then(|stored| stored.derived.unindexed().first());
         // Recovery finds aborted transactions by scanning after the recovery point, but relies on the index
         // before it.
         let up_to = unindexed.map_or(up_to, |aborted| up_to.min(aborted.last_offset));
-        self.recovery_point = self.recovery_point.max(up_to);
+        self.durability.raise_recovery_point(up_to);
         let Some(stored) = &mut self.stored else { return };
         stored.unsynced.flushed(up_to);
-        let before = stored.unflushed_bytes;
-        let behind = stored.recent.holding(up_to).map_or(stored.active().size, |(_, position)| position);
-        stored.unflushed_bytes = stored.active().size.saturating_sub(behind);
-        stored.written_back = (stored.active().base_offset, behind);
-        stored.last_flush_bytes = before.saturating_sub(stored.unflushed_bytes);
-        if self.recovery_point == self.log_end_offset {
-            stored.held = None;
+        let Segment { base_offset, size, .. } = *stored.active();
+        let position = stored.file.recent().holding(up_to).map_or(size, |(_, position)| position);
+        stored.backlog.mark_synced(base_offset, position, size);
+        if self.durability.recovery_point() == self.log_end_offset {
+            stored.file.release();
         }
     }
 
     /// Returns whether the configuration requires a flush, or a crash now would cause a long recovery.
     #[must_use]
     pub fn wants_flush(&self) -> bool {
-        let Some(stored) = self.stored.as_ref().filter(|_| self.recovery_point < self.log_end_offset) else {
+        let Some(stored) =
+            self.stored.as_ref().filter(|_| self.durability.recovery_point() < self.log_end_offset)
+        else {
             return false;
         };
-        if self.log_end_offset.0 - self.durable_end.0 >= self.config.flush_messages {
+        if self.log_end_offset.0 - self.durability.end().0 >= self.config.flush_messages {
             return true;
         }
-        let sealed = stored.active().base_offset > self.recovery_point;
-        sealed || stored.unflushed_bytes > UNFLUSHED_BYTES_MAX
+        let sealed = stored.active().base_offset > self.durability.recovery_point();
+        sealed || stored.backlog.unsynced_bytes() > UNFLUSHED_BYTES_MAX
+    }
+
+    /// Returns whether the log has gaps above the recovery point in the checkpoint.
+    pub(crate) fn has_pending_gaps(&self) -> bool {
+        self.gaps.pending().is_some()
+    }
+
+    /// See [`Gaps::due_checkpoint`](crate::gaps::Gaps::due_checkpoint).
+    pub(crate) fn checkpoint_for_gaps(&self) -> Option<Offset> {
+        self.gaps.due_checkpoint(self.durability.recovery_point())
+    }
+
+    /// See `ActiveFile::cut_unused_padding`.
+    pub(crate) fn cut_unused_padding(&mut self) -> Result<(), StorageError> {
+        let Some((file, segment)) = self.stored.as_mut().map(|it| it.file_and_segment()) else {
+            return Ok(());
+        };
+        file.cut_unused_padding(segment)
     }
 
     /// Returns whether the log keeps any file open until it is synced.
     pub(crate) fn holds_files(&self) -> bool {
-        self.has_unsynced_files() || self.stored.as_ref().is_some_and(|stored| stored.held.is_some())
+        self.has_unsynced_files() || self.stored.as_ref().is_some_and(|stored| stored.file.held().is_some())
     }
 
     /// Returns whether periodic maintenance has nothing to do until the log changes.
     pub(crate) fn is_at_rest(&self) -> bool {
-        let is_tidy = |stored: &Stored| {
-            stored.padding.end == 0
-                && stored.newest.is_none()
-                && stored.segment_of(self.log_start_offset) == 0
-        };
-        let is_synced =
-            self.recovery_point == self.log_end_offset && self.pending_gaps.is_none() && !self.holds_files();
+        let is_tidy =
+            |stored: &Stored| stored.file.is_tidy() && stored.segment_of(self.log_start_offset) == 0;
+        let is_synced = self.durability.recovery_point() == self.log_end_offset
+            && self.gaps.pending().is_none()
+            && !self.holds_files();
         is_synced && !self.is_behind() && self.stored.as_deref().is_none_or(is_tidy)
     }
 
@@ -164,16 +182,11 @@ impl Log {
         self.store_epochs()?;
         self.store_snapshot(self.log_end_offset)?;
         let Some(stored) = &mut self.stored else { return Ok(()) };
-        stored.forget_zeros();
-        let file_len = stored.file_len;
-        let active = stored.active_mut();
-        let mut files = active.seal()?;
-        let file = active.file()?;
-        if file_len > active.size {
-            file.set_len(active.size).map_err(|error| StorageError::io(&active.path(), error))?;
-            stored.file_len = stored.active().size;
-        }
-        if self.recovery_point < self.log_end_offset || !will_sync(&*file) {
+        let (file, segment) = stored.file_and_segment();
+        file.forget_zeros();
+        let mut files = segment.seal()?;
+        let file = file.trim(segment)?;
+        if self.durability.recovery_point() < self.log_end_offset || !will_sync(&*file) {
             files.push(file);
             files.into_iter().for_each(|file| stored.unsynced.file(self.log_end_offset, file));
             let failed = |error| StorageError::io(&self.location.dir, error);
@@ -182,9 +195,9 @@ impl Log {
                 self.location.fs.sync_dir(&dir).map_err(failed)?;
             }
         }
-        (self.recovery_point, self.durable_end) = (self.log_end_offset, self.log_end_offset);
+        self.durability.raise_recovery_point(self.log_end_offset);
         stored.unsynced.flushed(Offset(i64::MAX));
-        stored.held = None;
+        stored.file.release();
         Ok(())
     }
 }

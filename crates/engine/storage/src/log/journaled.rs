@@ -39,8 +39,8 @@ impl Log {
         if appended > 0 {
             tracing::info!(partition = %self.partition, appended, "recovered batches from the flush journal");
         }
-        let needs_sync =
-            self.recovery_point < self.log_end_offset || log_start_offset > self.log_start_offset;
+        let needs_sync = self.durability.recovery_point() < self.log_end_offset
+            || log_start_offset > self.log_start_offset;
         if log_start_offset > self.log_end_offset {
             self.truncate_fully_and_start_at(log_start_offset, now)?;
         }
@@ -97,10 +97,10 @@ impl Log {
     /// Makes everything durable in the log's own files. Slow: not for a log in use.
     pub(crate) fn sync(&mut self) -> Result<(), StorageError> {
         self.catch_up()?;
-        if let Some(stored) = self.stored.as_mut().filter(|stored| stored.held.is_none()) {
+        if let Some((file, segment)) = self.stored.as_mut().map(|stored| stored.file_and_segment()) {
             // Open the file here, where an error is reported. Otherwise the flush handle could come back
             // empty, and the journal would be deleted with nothing synced.
-            stored.held = Some(stored.active().file()?);
+            file.hold(segment)?;
         }
         let handle = self.flush_handle();
         self.sync_handle(&handle)?;

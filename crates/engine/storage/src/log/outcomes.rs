@@ -21,7 +21,7 @@ impl Log {
     /// Returns the segments whose unknown outcomes end after `offset`.
     fn unknown_after(&self, offset: Offset) -> impl Iterator<Item = &Segment> {
         let offset = offset.max(self.log_start_offset);
-        let stored = self.stored.as_ref().filter(|it| it.had_unknown_outcomes);
+        let stored = self.stored.as_ref().filter(|it| it.derived.had_unknown_outcomes());
         let segments = stored.map_or(&[][..], |it| &it.segments);
         segments.iter().filter(move |it| it.unknown_outcomes.as_ref().is_some_and(|it| it.end > offset))
     }
@@ -39,7 +39,7 @@ impl Log {
 
     /// Returns a segment with batches that the producer state lacks. No snapshot of that state may be written.
     pub(super) fn unseen_by_producers(&self) -> Option<&Segment> {
-        self.unknown_after(self.stored.as_ref()?.snapshot_offset).next()
+        self.unknown_after(self.stored.as_ref()?.derived.snapshot_offset()).next()
     }
 
     /// Returns `Damaged` if a batch may repeat one that the producer state lacks, and that a repair can still bring back.
@@ -70,7 +70,7 @@ impl Log {
         let (location, written_by) = (&self.location, self.producers.last_written());
         let failed = |error| StorageError::io(&location.dir, error);
         let Some(stored) = &mut self.stored else { return Ok(()) };
-        *stored.hashed_aborts.get_mut() = None;
+        stored.derived.forget_hash();
         let reaches_end = loop {
             let index = stored.segment_of(from);
             let end = stored.end_of(index, self.log_end_offset);
@@ -90,7 +90,7 @@ impl Log {
             if index + 1 == stored.segments.len() {
                 break true;
             } else if location.fs.exists(&location.path(end, SNAPSHOT_SUFFIX)) {
-                break stored.snapshot_offset < end;
+                break stored.derived.snapshot_offset() < end;
             } else if is_exact {
                 write_snapshot(location, end, &producers)?.sync_data().map_err(failed)?;
             }

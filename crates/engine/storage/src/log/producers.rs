@@ -16,8 +16,6 @@ use crate::producer_snapshots::{load_snapshot, remove_snapshots, snapshots, writ
 use crate::producer_state::expiry::Appended;
 use crate::producer_state::{ProducerEntry, ProducerError, ProducerState, Verdict};
 
-/// Bytes appended between producer snapshots.
-const SNAPSHOT_BYTES: u64 = 64 << 20;
 /// With at most this many producers, the snapshot is written inline during an append.
 const INLINE_SNAPSHOT_PRODUCERS_MAX: usize = 1_000;
 
@@ -119,10 +117,9 @@ impl Log {
     pub(super) fn store_snapshot(&mut self, offset: Offset) -> Result<(), StorageError> {
         let file = match self.write_snapshot(offset)? {
             // One that `replace_snapshot` has written here is not synced, even if an earlier process wrote it.
-            None if self
-                .stored
-                .as_ref()
-                .is_some_and(|it| it.snapshot_offset == offset && it.active().base_offset < offset) =>
+            None if self.stored.as_ref().is_some_and(|it| {
+                it.derived.snapshot_offset() == offset && it.active().base_offset < offset
+            }) =>
             {
                 let path = self.location.path(offset, SNAPSHOT_SUFFIX);
                 run_blocking(|| self.location.fs.open(&path, Open::Read)).ok()
@@ -140,21 +137,21 @@ impl Log {
     fn write_snapshot(&mut self, offset: Offset) -> Result<Option<Arc<dyn File>>, StorageError> {
         let is_complete = self.unseen_by_producers().is_none();
         let Some(stored) =
-            self.stored.as_mut().filter(|stored| is_complete && stored.snapshot_offset != offset)
+            self.stored.as_mut().filter(|stored| is_complete && stored.derived.snapshot_offset() != offset)
         else {
             return Ok(None);
         };
         let written = run_blocking(|| write_snapshot(&self.location, offset, &self.producers));
         // Reset the counter even on failure, so that the next attempt waits a full interval.
-        stored.bytes_since_snapshot = 0;
+        stored.derived.postpone_snapshot();
         let file = written?;
-        stored.snapshot_offset = offset;
+        stored.derived.set_snapshot_offset(offset);
         Ok(Some(file))
     }
 
     /// Like [`Self::maybe_store_snapshot`], but only if the snapshot is small. For serving threads.
     pub(super) fn maybe_store_small_snapshot(&mut self) {
-        let is_due = |stored: &Stored| stored.bytes_since_snapshot > SNAPSHOT_BYTES;
+        let is_due = |stored: &Stored| stored.derived.is_snapshot_due();
         if self.stored.as_deref().is_none_or(|stored| !is_due(stored))
             || self.producers.len() > INLINE_SNAPSHOT_PRODUCERS_MAX
         {
@@ -172,7 +169,7 @@ impl Log {
     /// # Errors
     /// `Io`. Recovery then uses an older snapshot.
     pub fn maybe_store_snapshot(&mut self) -> Result<(), StorageError> {
-        let is_due = self.stored.as_ref().is_some_and(|stored| stored.bytes_since_snapshot > SNAPSHOT_BYTES);
+        let is_due = self.stored.as_ref().is_some_and(|stored| stored.derived.is_snapshot_due());
         if is_due { self.replace_snapshot() } else { Ok(()) }
     }
 
@@ -180,10 +177,11 @@ impl Log {
     fn replace_snapshot(&mut self) -> Result<(), StorageError> {
         // Recovery scans for aborted transactions only after the snapshot, so all earlier ones must be
         // indexed.
-        let Some(stored) = self.stored.as_deref().filter(|stored| stored.unindexed.is_empty()) else {
+        let Some(stored) = self.stored.as_deref().filter(|stored| stored.derived.unindexed().is_empty())
+        else {
             return Ok(());
         };
-        let previous = stored.snapshot_offset;
+        let previous = stored.derived.snapshot_offset();
         let is_of_segment = stored.segments.iter().any(|segment| segment.base_offset == previous);
         if self.write_snapshot(self.log_end_offset)?.is_none() || is_of_segment {
             return Ok(());
@@ -216,13 +214,14 @@ impl Log {
     /// Adopts a state that was rebuilt for the log's current end.
     pub(super) fn replace_producers(&mut self, rebuilt: RebuiltProducers) {
         let Some(stored) = &mut self.stored else { return };
-        (self.producers, stored.snapshot_offset) = (rebuilt.state, rebuilt.snapshot_offset);
+        self.producers = rebuilt.state;
+        stored.derived.set_snapshot_offset(rebuilt.snapshot_offset);
         // The replay has skipped damaged batches, so their repair must rebuild the state again.
         for segment in &mut stored.segments {
             if let Some(last) = segment.damage.last().filter(|it| it.to > rebuilt.snapshot_offset) {
                 let unknown = segment.unknown_outcomes.get_or_insert(rebuilt.undecided_from..last.to);
                 unknown.end = unknown.end.max(last.to);
-                stored.had_unknown_outcomes = true;
+                stored.derived.note_unknown_outcomes();
             }
         }
     }

@@ -124,7 +124,7 @@ impl Log {
         self.check_outcomes(from, to)?;
         let mut found = self.indexed_transactions(from, to)?;
         // This list is short and usually empty; see `catch_up.rs`.
-        let unindexed = self.stored.iter().flat_map(|stored| &stored.unindexed);
+        let unindexed = self.stored.iter().flat_map(|stored| stored.derived.unindexed());
         found.extend(unindexed.filter(|it| it.last_offset >= from && it.first_offset < to));
         found.sort_unstable_by_key(|aborted| aborted.first_offset);
         Ok(found)
@@ -162,7 +162,7 @@ impl Reading<'_> {
     /// Returns the base offset and position of the first batch that holds or follows `offset`.
     fn start(&self, offset: Offset) -> Result<Option<(Offset, u64)>, StorageError> {
         if self.is_active
-            && let Some(found) = self.stored.recent.holding(offset)
+            && let Some(found) = self.stored.file.recent().holding(offset)
         {
             return Ok(Some(found));
         }
@@ -212,7 +212,8 @@ impl Reading<'_> {
             return Err(StorageError::Corrupt { path: self.segment.path(), position: end, reason });
         }
         let len = clamp::size(end - start);
-        let appended = self.stored.appended.filter(|_| self.is_active && self.stored.recent.reach(start));
+        let appended =
+            self.stored.file.appended().filter(|_| self.is_active && self.stored.file.recent().reach(start));
         let slice = match self.is_active {
             true => self.stored.active_slice(start, len)?,
             false => LogSlice::new(self.segment.file()?, start, len),
@@ -223,7 +224,7 @@ impl Reading<'_> {
     /// Returns the position and offset of the last batch boundary at or before `limit`.
     fn cut(&self, start: u64, limit: u64, from: Offset) -> Result<(u64, Offset), StorageError> {
         if self.is_active
-            && let Some((next_offset, end)) = self.stored.recent.before(limit)
+            && let Some((next_offset, end)) = self.stored.file.recent().before(limit)
         {
             return Ok((end.max(start), next_offset));
         }
@@ -233,8 +234,8 @@ impl Reading<'_> {
 
     fn first_batch(&self, start: u64) -> Result<(u64, Offset), StorageError> {
         if self.is_active
-            && self.stored.recent.before(start).is_some()
-            && let Some((next_offset, end)) = self.stored.recent.after(start)
+            && self.stored.file.recent().before(start).is_some()
+            && let Some((next_offset, end)) = self.stored.file.recent().after(start)
         {
             return Ok((end, next_offset));
         }

@@ -49,7 +49,7 @@ impl Log {
         let first_left =
             stored.segments.iter().position(|it| fs.file_len(&it.path()).is_ok_and(|len| len > 0));
         let segment = &stored.segments[index];
-        if let Some(held) = stored.held.as_ref().filter(|_| is_active) {
+        if let Some(held) = stored.file.held().filter(|_| is_active) {
             segment.keep_open(held);
         }
         match segment.file() {
@@ -60,8 +60,8 @@ impl Log {
         let created = fs.open(&segment.path(), Open::CreateNew).and_then(|_| fs.sync_dir(&dir));
         created.map_err(|error| StorageError::io(&segment.path(), error))?;
         if is_active {
-            stored.forget_zeros();
-            (stored.held, stored.file_len) = (None, stored.active().size);
+            let (file, segment) = stored.file_and_segment();
+            file.replace_removed(segment);
         }
         Ok(None)
     }

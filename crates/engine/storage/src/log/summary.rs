@@ -4,15 +4,15 @@ use std::ops::Range;
 
 use model::Offset;
 
-use super::stored::{HashedAborts, Stored};
+use super::stored::Stored;
 use super::{Log, StorageError};
-use crate::gap_limits::GapLimits;
+use crate::gaps::GapLimits;
 use crate::summary::{Digest, Summary, hash_aborts};
 
 impl Log {
     pub(crate) fn summary(&self) -> Summary {
         let GapLimits { contiguous_from, segments_adjoin_from } = self.gap_limits();
-        let digest = self.digest(self.log_start_offset..self.recovery_point);
+        let digest = self.digest(self.log_start_offset..self.durability.recovery_point());
         Summary {
             topic_id: self.topic_id,
             contiguous_from,
@@ -24,7 +24,7 @@ impl Log {
     /// Returns the digest of the records at `offsets`, which must be durable.
     pub(crate) fn digest(&self, offsets: Range<Offset>) -> Option<Digest> {
         let stored = self.stored.as_ref().filter(|_| !offsets.is_empty())?;
-        let aborts = match self.hash_aborts(stored, &offsets) {
+        let aborts = match Self::hash_aborts(stored, &offsets) {
             // No index matches this, so the next start rebuilds them.
             Err(StorageError::Corrupt { .. }) => u64::MAX,
             _ if !self.knows_all_outcomes() => u64::MAX,
@@ -33,18 +33,9 @@ impl Log {
         Some(Digest::new(offsets, &self.epochs, aborts))
     }
 
-    /// Reads only the entries that were added since the last call, unless others have changed.
-    fn hash_aborts(&self, stored: &Stored, offsets: &Range<Offset>) -> Result<u64, StorageError> {
+    fn hash_aborts(stored: &Stored, offsets: &Range<Offset>) -> Result<u64, StorageError> {
         let first = stored.segments.get(stored.segment_of(offsets.start));
-        let (from, truncations) = (first.map_or(offsets.start, |it| it.base_offset), self.truncations);
-        let mut cached = stored.hashed_aborts.lock();
-        let known =
-            cached.filter(|it| (it.from, it.truncations) == (from, truncations) && it.to <= offsets.end);
-        let (to, mut hash) = known.map_or((from, 0), |it| (it.to, it.hash));
-        if to < offsets.end {
-            hash = hash.wrapping_add(hash_aborts(&stored.segments, to..offsets.end)?);
-        }
-        *cached = Some(HashedAborts { from, to: to.max(offsets.end), truncations, hash });
-        Ok(hash)
+        let from = first.map_or(offsets.start, |it| it.base_offset);
+        stored.derived.hash_aborts(from..offsets.end, |offsets| hash_aborts(&stored.segments, offsets))
     }
 }

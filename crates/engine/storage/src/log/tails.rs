@@ -10,7 +10,7 @@ use std::sync::Arc;
 use model::clamp;
 
 use super::Log;
-use super::stored::LogPosition;
+use super::backlog::LogPosition;
 use crate::flush_target::{Pending, Tail, TailId, TailSize, WriteBack};
 
 /// Journaled records are written back to the log's own file in steps. One large write would delay the flush
@@ -28,19 +28,21 @@ impl Log {
         may_block: bool,
         admits: &mut dyn FnMut(&str, TailSize) -> bool,
     ) -> Pending {
-        let new_bytes = self.stored.as_mut().map_or(0, |stored| std::mem::take(&mut stored.new_bytes));
+        let new_bytes = self.stored.as_mut().map_or(0, |stored| stored.backlog.take_new_bytes());
         let files = Pending::Files { new_bytes: clamp::size(new_bytes) };
         let Some((start, size)) = self.pending_tail() else { return files };
         if size.len == 0 {
-            return if self.durable_end < self.log_end_offset { Pending::InFlight } else { files };
+            return if self.durability.end() < self.log_end_offset { Pending::InFlight } else { files };
         }
         let epoch_before = self.epoch_before(start.offset);
-        let Some(stored) = self.stored.as_mut().filter(|_| self.recovery_point < self.log_end_offset) else {
+        let Some(stored) =
+            self.stored.as_mut().filter(|_| self.durability.recovery_point() < self.log_end_offset)
+        else {
             return files;
         };
         // Reading the tail may have to open the file.
-        if stored.held.is_none() && !may_block {
-            stored.new_bytes = new_bytes;
+        if stored.file.held().is_none() && !may_block {
+            stored.backlog.return_new_bytes(new_bytes);
             return Pending::WouldBlock;
         }
         let is_admitted = admits(&self.partition.topic, size);
@@ -48,9 +50,13 @@ impl Log {
             return files;
         };
         let end = LogPosition { position: stored.active().size, offset: self.log_end_offset, ..start };
-        stored.tail_start = Some(end);
-        let id =
-            TailId { from: start.offset, up_to: end.offset, len: size.len, truncations: self.truncations };
+        stored.backlog.hand_to_journal(end);
+        let id = TailId {
+            from: start.offset,
+            up_to: end.offset,
+            len: size.len,
+            truncations: self.durability.truncations(),
+        };
         Pending::Tail(Tail {
             partition: self.partition.clone(),
             topic_id: self.topic_id,
@@ -69,14 +75,15 @@ impl Log {
     /// sync.
     fn pending_tail(&self) -> Option<(LogPosition, TailSize)> {
         let stored = self.stored.as_ref()?;
-        let (start, active) = (stored.tail_start?, stored.active());
+        let (start, active) = (stored.backlog.tail_start()?, stored.active());
         // A gap can be checkpointed only after the log's own files are synced.
-        let can_wait = stored.unsynced.can_wait() && self.pending_gaps.is_none();
+        let can_wait = stored.unsynced.can_wait() && self.gaps.pending().is_none();
         if start.segment != active.base_offset || !can_wait {
             return None;
         }
         let len = usize::try_from(active.size.checked_sub(start.position)?).ok()?;
-        let last_batch = stored.recent.last_position().and_then(|start| active.size.checked_sub(start));
+        let last_batch =
+            stored.file.recent().last_position().and_then(|start| active.size.checked_sub(start));
         let last_batch_len = last_batch.and_then(|len| usize::try_from(len).ok()).unwrap_or(len);
         ((len == 0) == (start.offset == self.log_end_offset))
             .then_some((start, TailSize { len, last_batch_len }))
@@ -84,38 +91,33 @@ impl Log {
 
     /// Returns whether all records are durable, and a flush has nothing else to do.
     pub(crate) fn is_flushed(&self) -> bool {
-        self.durable_end == self.log_end_offset && self.pending_tail().is_some_and(|(_, size)| size.len == 0)
+        self.durability.end() == self.log_end_offset
+            && self.pending_tail().is_some_and(|(_, size)| size.len == 0)
     }
 
-    /// Records that a tail is durable in the journal. Returns false if that does not make its records durable: the log was truncated
-    /// meanwhile, or the tail before it was not written.
+    /// See `Durability::mark_journaled`.
     pub(crate) fn mark_journaled(&mut self, tail: TailId) -> bool {
-        let is_valid = tail.truncations == self.truncations && tail.from <= self.durable_end;
-        if is_valid {
-            self.durable_end = self.durable_end.max(tail.up_to);
-        }
-        is_valid
+        self.durability.mark_journaled(tail)
     }
 
     /// Returns the journaled range whose write-back is due, given the length of the last tail.
     pub(crate) fn take_write_back(&mut self, tail_len: usize, step_max: u64) -> Option<WriteBack> {
         let stored = self.stored.as_mut()?;
-        let LogPosition { segment, position, .. } = stored.tail_start?;
+        let LogPosition { segment, position, .. } = stored.backlog.tail_start()?;
         // Round down to whole pages, which can be this large: the last page will soon be written again.
         let to = position - position % WRITE_BACK_BYTES_MIN;
         let step = (tail_len as u64 * WRITE_BACK_ROUNDS)
             .min(step_max)
             .clamp(WRITE_BACK_BYTES_MIN, WRITE_BACK_BYTES_MAX);
-        let from = if stored.written_back.0 == segment { stored.written_back.1 } else { 0 };
-        if segment != stored.active().base_offset || to < from + step {
+        if segment != stored.active().base_offset {
             return None;
         }
-        stored.written_back = (segment, to);
-        Some(WriteBack { file: Arc::clone(stored.held.as_ref()?), from, to })
+        let from = stored.backlog.begin_write_back(segment, to, step)?;
+        Some(WriteBack { file: Arc::clone(stored.file.held()?), from, to })
     }
 
     /// Frees the copy of the newest batches, for a log that has become idle.
     pub(crate) fn forget_newest(&mut self) {
-        self.stored.iter_mut().for_each(|stored| stored.newest = None);
+        self.stored.iter_mut().for_each(|stored| stored.file.forget_newest());
     }
 }

@@ -134,10 +134,7 @@ impl Log {
             epochs.assign(entry.epoch, entry.start_offset);
         }
         epochs.truncate_from_start(self.earliest_offset());
-        self.epochs = epochs;
-        if let Some(stored) = &mut self.stored {
-            stored.epochs_changed = true;
-        }
+        self.epochs.replace(epochs);
         self.store_epochs()
     }
 
@@ -255,7 +252,7 @@ impl Log {
         let Some(config) = self.config.tiered.filter(|config| !config.is_read_only) else { return Ok(None) };
         let from = from.max(self.log_start_offset);
         // Unflushed records may be lost in a power failure and replaced by others.
-        let bound = last_stable_offset.min(self.recovery_point);
+        let bound = last_stable_offset.min(self.durability.recovery_point());
         let Some(stored) = &mut self.stored else { return Ok(None) };
         let index = stored.segment_of(from);
         let Some(end_offset) = stored.segments.get(index + 1).map(|next| next.base_offset) else {
@@ -367,7 +364,7 @@ impl Log {
     /// `Io`.
     pub fn start_with_producers(&mut self, producers: ProducerState) -> Result<(), StorageError> {
         self.producers = producers;
-        self.stored.iter_mut().for_each(|stored| stored.snapshot_offset = Offset::NONE);
+        self.stored.iter_mut().for_each(|stored| stored.derived.set_snapshot_offset(Offset::NONE));
         self.store_snapshot(self.log_end_offset)
     }
 
@@ -404,12 +401,16 @@ impl Log {
         self.all_or_fail(|log| {
             log.replace_segments_by_empty(at, Some(start.producers), now)?;
             log.tiered = Some(Tiered::beginning_at(start.log_start_offset));
-            log.epochs = start.epochs;
+            log.epochs.replace(start.epochs);
             log.epochs.truncate_from_start(start.log_start_offset);
             log.epochs.truncate_from_end(at);
-            log.stored.iter_mut().for_each(|stored| stored.epochs_changed = true);
             log.store_epochs()
         })
+    }
+
+    /// Treats the offsets in remote storage as a gap before the first segment of a log that was just restarted.
+    pub(crate) fn note_remote_gap(&mut self) {
+        self.gaps.restart(self.earliest_offset()..self.log_start_offset);
     }
 
     /// Truncates to an offset below the local log start offset, and returns the new log end offset. No local snapshot has the

@@ -72,7 +72,8 @@ impl TimeLookup {
     /// # Errors
     /// `Damaged` if the record may be a damaged one; `Corrupt`, `Io`, also from the preceding search.
     pub fn step(&mut self, log: &mut Log, upper_bound: Offset) -> Step {
-        let Log { truncations, log_start_offset, log_end_offset: end, .. } = *log;
+        let Log { log_start_offset, log_end_offset: end, .. } = *log;
+        let truncations = log.durability.truncations();
         // A deletion may have removed the record with the largest timestamp.
         self.progress.take_if(|it| {
             it.truncations != truncations

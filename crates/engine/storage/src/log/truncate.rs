@@ -1,10 +1,9 @@
 //! Removes records from the end of a log that diverges from the leader's, and old records from its start.
 
-use std::sync::atomic::Ordering;
-
 use model::{Millis, Offset};
 
 use super::{Log, StorageError};
+use crate::epoch_cache::LeaderEpochCache;
 use crate::fs::serving::run_blocking;
 use crate::producer_snapshots::write_snapshot;
 use crate::producer_state::ProducerState;
@@ -25,10 +24,7 @@ impl Log {
         if offset >= self.log_end_offset {
             // Drop an epoch in which this broker led but wrote no record: no other replica knows it.
             let end = self.log_end_offset;
-            if self.epochs.truncate_from_end(end)
-                && let Some(stored) = &mut self.stored
-            {
-                stored.epochs_changed = true;
+            if self.epochs.truncate_from_end(end) {
                 self.store_epochs()?;
             }
             return Ok(end);
@@ -46,32 +42,13 @@ impl Log {
             Ok(())
         })?;
         self.log_end_offset = end;
-        self.truncate_gaps();
+        self.gaps.truncate_to(end);
+        self.durability.truncate_to(end);
+        self.epochs.truncate_from_end(end);
         self.forget_copies_from(end);
         // The log start offset may lie within the removed batch.
         self.lower_start(end);
-        self.recovery_point = self.recovery_point.min(end);
-        self.durable_end = self.durable_end.min(end);
-        self.truncations += 1;
-        self.flush_ceiling.fetch_min(end.0, Ordering::Relaxed);
-        self.settling_ceiling.fetch_min(end.0, Ordering::Relaxed);
-        if let Some(stored) = &mut self.stored {
-            stored.held = Some(stored.active().file()?);
-            stored.file_len = stored.active().size;
-            stored.forget_recent();
-            stored.tail_start = None;
-            stored.unindexed.retain(|aborted| aborted.last_offset < end);
-            stored.unsynced.truncate_to(end);
-            stored.unsynced.dir(end);
-            let file = stored.active().file()?;
-            stored.unsynced.file(end, file);
-            for file in stored.active_mut().cut_files()? {
-                stored.unsynced.file(end, file);
-            }
-            stored.epochs_changed |= self.epochs.truncate_from_end(end);
-        } else {
-            self.epochs.truncate_from_end(end);
-        }
+        self.stored.iter_mut().try_for_each(|stored| stored.note_truncation(end))?;
         self.store_trimmed_epochs()?;
         // The epochs of deleted records are forgotten, so a batch of an older epoch may follow them. Recovery would reject
         // that within one segment.
@@ -90,7 +67,7 @@ impl Log {
     pub(crate) fn plan_truncation(&self, offset: Offset) -> Result<(Offset, Option<Digest>), StorageError> {
         let end = self.end_if_truncated_to(offset)?;
         self.indexed_transactions(end, Offset(i64::MAX))?;
-        Ok((end, self.digest(self.log_start_offset..end.min(self.recovery_point))))
+        Ok((end, self.digest(self.log_start_offset..end.min(self.durability.recovery_point()))))
     }
 
     /// Returns the log end offset that [`Self::truncate_to`] would produce.
@@ -123,7 +100,7 @@ impl Log {
 
     fn truncate_segments(&mut self, offset: Offset) -> Result<(), StorageError> {
         let Some(stored) = &mut self.stored else { return Ok(()) };
-        stored.forget_zeros();
+        stored.file.forget_zeros();
         let segments_before = stored.segments.len();
         // Remove the last segment first, so that a crash midway leaves no gap.
         while stored.segments.len() > 1 && stored.active().base_offset >= offset {
@@ -159,8 +136,7 @@ impl Log {
         now: Millis,
     ) -> Result<(), StorageError> {
         let mut had_records = false;
-        if let Some(mut stored) = self.stored.take() {
-            stored.forget_zeros();
+        if let Some(stored) = self.stored.take() {
             for segment in stored.segments.iter().rev() {
                 had_records |= segment.size > 0;
                 segment.remove()?;
@@ -171,14 +147,12 @@ impl Log {
         if had_records {
             self.sync_dir()?;
         }
-        self.epochs.clear();
+        self.epochs.replace(LeaderEpochCache::default());
         self.forget_copies_from(Offset(0));
-        self.truncations += 1;
-        self.flush_ceiling.store(offset.0, Ordering::Relaxed);
-        self.settling_ceiling.store(offset.0, Ordering::Relaxed);
+        self.durability.restart_at(offset);
+        self.gaps.restart(offset..offset);
         self.lower_start(offset);
         (self.log_start_offset, self.log_end_offset) = (offset, offset);
-        (self.recovery_point, self.durable_end, self.pending_gaps) = (offset, offset, None);
         self.clear_producers()?;
         // A tiered log's beginning cannot be derived later, so it is durable before the segment exists.
         let producers =
@@ -191,12 +165,9 @@ impl Log {
             self.sync_dir()?;
         }
         self.create(offset, now)?;
-        if let Some(stored) = &mut self.stored {
-            stored.epochs_changed = true;
-            if let Some(producers) = producers {
-                self.producers = producers;
-                stored.snapshot_offset = offset;
-            }
+        if let Some((stored, producers)) = self.stored.as_mut().zip(producers) {
+            self.producers = producers;
+            stored.derived.set_snapshot_offset(offset);
         }
         self.store_epochs()?;
         // The checkpoint may still list the old records, and a log without segments would look damaged.
@@ -227,10 +198,7 @@ impl Log {
             });
         }
         if self.raise_start(offset) {
-            let changed = self.epochs.truncate_from_start(offset);
-            if let Some(stored) = &mut self.stored {
-                stored.epochs_changed |= changed;
-            }
+            self.epochs.truncate_from_start(offset);
             self.store_trimmed_epochs()?;
         }
         Ok(self.earliest_offset())

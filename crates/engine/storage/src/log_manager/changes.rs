@@ -12,7 +12,7 @@
 //! | restart at another offset (follower, import, truncation before the start) | checkpoints lowered, log start checkpoint, then the files are replaced and synced; a lower end is journaled |
 //! | restart after remote storage | as a restart, with the producer snapshot and epochs; then the recovery point is raised to the first segment |
 //! | first batch contains the log start offset | the empty segment is replaced; the checkpoints stay, and the next flush syncs the files |
-//! | append after a gap | files synced, then the recovery point is raised past the gap (`pending_gaps.rs`) |
+//! | append after a gap | files synced, then the recovery point is raised past the gap (`gaps/pending.rs`) |
 //! | compaction | recovery point raised past the segments, then the swap (`cleaner/swap.rs`) |
 //! | local deletion of a tiered segment | the next producer snapshot synced, and the recovery point raised past it; then a synced rename of its records, and one of its indexes (`tiered.rs`) |
 //! | move to another directory | copy synced, its checkpoints written, then two synced renames (`future_log.rs`) |

@@ -29,7 +29,17 @@ use crate::offset_ranges::OffsetRanges;
 /// Number of reads in a row from one old offset that make it suspect.
 const REREADS_SUSPECT: u32 = 3;
 
-/// A log and its associated state. Nothing slow happens under its lock; flushes sync without holding it.
+/// A log and its associated state.
+///
+/// A thread that takes several of the locks takes them from top to bottom. Those in the last row are never held while another is taken.
+///
+/// | lock | guards | held for |
+/// |---|---|---|
+/// | `rewriting` | the `.cleaned` files, so that a compaction and a repair exclude each other | a whole run |
+/// | `structure` | the sealed segments against removal, truncation and replacement; and the checkpoint entries that must match them | syncs |
+/// | `log` | all state of the [`Log`] | no sync or cold read on the request path; flushes sync without it |
+/// | `at_rest` | itself, `is_active`, and the entry in `active_logs` | an update of those |
+/// | `listener`, `checkpointed`, `unflushed`, `verified` | only their own values | an access |
 pub struct ManagedLog {
     partition: TopicPartition,
     topic_id: Uuid,

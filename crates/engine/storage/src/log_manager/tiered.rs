@@ -31,7 +31,7 @@ impl ManagedLog {
     fn rename_first_segment(&self, end: Offset, gone: &mut PendingDeletion) -> Result<(), StorageError> {
         // Otherwise the log would appear to have lost its beginning after a power loss.
         let Ok(mut log) = self.lock() else { return Ok(()) };
-        log.allow_holes(end);
+        log.gaps_mut().allow_holes(end);
         let location = Arc::clone(log.location());
         let failed = |error| StorageError::io(&location.dir, error);
         let snapshot = log.snapshot_for_beginning(end)?;

@@ -8,7 +8,7 @@ use super::{Loaded, LoadedFiles, Method, Recovery};
 use crate::epoch_cache::LeaderEpochCache;
 use crate::error::StorageError;
 use crate::fs::copy_range;
-use crate::pending_gaps::PendingGaps;
+use crate::gaps::PendingGaps;
 use crate::segment::Segment;
 
 impl Recovery<'_> {
@@ -46,7 +46,7 @@ impl Recovery<'_> {
                 self.rewrite_unflushed(&segments, &ends)?;
             }
             // The walk skipped everything before the last index entry.
-            Method::Resume => self.gaps = PendingGaps::find(&segments, self.plan.synced_below())?,
+            Method::Resume => self.gaps = find_gaps(&segments, self.plan.synced_below())?,
             _ => {}
         }
         for (index, segment) in (0..).zip(&mut segments) {
@@ -107,4 +107,29 @@ impl Recovery<'_> {
         }
         Ok(())
     }
+}
+
+/// Finds the gaps above `recovery_point` by reading the batch headers from there on.
+fn find_gaps(segments: &[Segment], recovery_point: Offset) -> Result<Option<PendingGaps>, StorageError> {
+    let first = segments.partition_point(|segment| segment.base_offset <= recovery_point).saturating_sub(1);
+    let segments = segments.get(first..).unwrap_or_default();
+    let mut end = segments.first().map_or(recovery_point, |first| first.base_offset.max(recovery_point));
+    let mut gaps = None;
+    for segment in segments {
+        let Some(start) = segment.find(end)? else {
+            // A roll after a gap, killed before its first batch was written.
+            if segment.base_offset > end {
+                PendingGaps::extend(&mut gaps, end, segment.base_offset);
+                end = segment.base_offset;
+            }
+            continue;
+        };
+        let (file, path) = (segment.file()?, segment.path());
+        let mut scan = segment.scan(&*file, &path, start.position, segment.size);
+        while let Some((_, header)) = scan.next()? {
+            PendingGaps::add(&mut gaps, end, &header);
+            end = header.next_offset();
+        }
+    }
+    Ok(gaps)
 }

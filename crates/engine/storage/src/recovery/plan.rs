@@ -37,7 +37,7 @@ use log_config::LogConfig;
 use model::Offset;
 
 use super::facts::{Facts, Origin, Redundancy, Stop};
-use crate::gap_limits::GapLimits;
+use crate::gaps::GapLimits;
 use crate::summary::{Digest, Summary};
 
 const END: Offset = Offset(i64::MAX);

@@ -9,7 +9,7 @@ use super::epochs::{note_batch, note_epoch};
 use super::{Loaded, Plan, Recovery};
 use crate::epoch_cache::LeaderEpochCache;
 use crate::error::StorageError;
-use crate::pending_gaps::PendingGaps;
+use crate::gaps::PendingGaps;
 use crate::producer_replay::first_undecided_at;
 use crate::reader::HeaderScan;
 use crate::segment::Segment;

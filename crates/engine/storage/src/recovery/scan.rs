@@ -11,7 +11,7 @@ use super::quarantine::first_batch;
 use super::{Method, Recovery};
 use crate::epoch_cache::LeaderEpochCache;
 use crate::error::StorageError;
-use crate::pending_gaps::PendingGaps;
+use crate::gaps::PendingGaps;
 use crate::segment::Segment;
 
 impl Recovery<'_> {

@@ -149,7 +149,7 @@ fn write(
                 for (header, batch) in placeholders(log, damage, pace.now())? {
                     output.push(&header, &batch)?;
                 }
-                log.lock()?.allow_gaps(damage.to);
+                log.lock()?.gaps_mut().allow_gaps(damage.to);
             }
         }
     }

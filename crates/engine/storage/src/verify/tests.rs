@@ -8,7 +8,7 @@ use model::{BatchBuilder, Offset};
 use super::{verify, verify_mapped};
 use crate::extent::Extent;
 use crate::fs::{File, Fs, MapCache, Open, RealFs};
-use crate::gap_limits::GapLimits;
+use crate::gaps::GapLimits;
 use crate::reader::LogSlice;
 use crate::sim_fs::SimFs;
 

@@ -93,7 +93,7 @@ fn a_mapped_slice_outlives_the_zeros_after_it() {
     let stored = log.stored.as_mut().unwrap();
     let (file, size) = (stored.active().file().unwrap(), stored.active().size);
     file.allocate_zeroed(size, size + 50_000).unwrap();
-    stored.padding.end = size + 50_000;
+    stored.file.assume_padding(size + 50_000);
     let (slice, mut before) = (slice_from(&log, BATCHES - 5), Vec::new());
     assert_eq!(slice.view(&mut |bytes| before.extend(bytes)), Viewed::Valid);
     log.cut_unused_padding().unwrap();

@@ -55,7 +55,7 @@ fn producers_are_stored_in_the_middle_of_a_segment_without_a_wait() {
     append(&mut log);
     for end in 2..4 {
         // Pretend that this much has been written.
-        log.stored.as_mut().unwrap().bytes_since_snapshot = 1 << 30;
+        log.stored.as_mut().unwrap().derived.add(1 << 30);
         serving::begin(hand_over);
         assert!(leaves(|| append(&mut log)));
         let names = serving::allow_blocking(|| fs.read_dir(Path::new(DIR)).unwrap())();

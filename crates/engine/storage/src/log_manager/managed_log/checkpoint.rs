@@ -63,7 +63,7 @@ impl ManagedLog {
             return false;
         }
         if let Ok(mut log) = self.lock() {
-            log.mark_gaps_checkpointed(wanted);
+            log.gaps_mut().mark_checkpointed(wanted);
         }
         true
     }

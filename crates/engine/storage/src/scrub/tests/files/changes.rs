@@ -166,7 +166,7 @@ fn a_rebuild_keeps_a_transaction_closed_whose_marker_was_compacted_away() {
     case.write(&log, &kept);
     case.write(&log, &batch(3, BatchBuilder::new(), 800));
     log.lock().unwrap().delete_records_before(Offset(1)).unwrap();
-    log.lock().unwrap().allow_gaps(Offset(3));
+    log.lock().unwrap().gaps_mut().allow_gaps(Offset(3));
     logs.close(5);
 
     let segment = Path::new("/a/t-0/00000000000000000001.log");

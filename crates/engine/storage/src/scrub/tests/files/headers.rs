@@ -75,7 +75,7 @@ fn no_read_or_lookup_is_misled_by_a_batch_that_moves_by_any_distance() {
             let path = format!("/a/t-0/{:020}.log", extent.segment.0);
             fs.flip_bits(Path::new(&path), extent.positions.start as usize + 7, 1 << bit).unwrap();
             if may_have_gaps {
-                log.lock().unwrap().allow_gaps(END);
+                log.lock().unwrap().gaps_mut().allow_gaps(END);
             }
             for (from, max_bytes) in (START.0..END.0).flat_map(|from| [(from, 1), (from, 1_000)]) {
                 let Some(found) = read(&log, from, END.0, max_bytes) else { continue };

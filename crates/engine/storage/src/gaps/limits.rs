@@ -1,10 +1,4 @@
-//! Tells legitimate offset gaps from lost records.
-//!
-//! A *gap* is a range of offsets without a batch. A *hole* is a gap between two segments. Compaction keeps the last batch of a segment,
-//! and a new segment begins at the log end offset. So even a compacted log normally has no hole, and a lost segment is noticed.
-//!
-//! Take a log with segments at 0, 100 and 200 that is compacted up to 200. It has `contiguous_from` 200 and `segments_adjoin_from` 0. So it
-//! may lack offset 50, but it is damaged if it lacks 250, or 99, which ends a segment.
+//! The offsets from which a gap is damage.
 
 use model::Offset;
 

@@ -1,0 +1,111 @@
+//! The bytes of a log that await a sync, the journal, or their write-back.
+
+use model::Offset;
+use parking_lot::Mutex;
+
+/// A boundary between two batches. Later ones compare as greater.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct LogPosition {
+    /// The base offset of the segment.
+    pub(super) segment: Offset,
+    pub(super) position: u64,
+    pub(super) offset: Offset,
+}
+
+#[derive(Debug)]
+pub(super) struct Backlog {
+    /// Bytes written since the last sync.
+    unsynced_bytes: u64,
+    last_sync_bytes: u64,
+    /// Bytes written since the last call of [`Self::take_new_bytes`].
+    new_bytes: u64,
+    /// The end of the batches that are durable or in a frame of the journal, if it is known. The next tail begins there.
+    tail_start: Option<LogPosition>,
+    /// The segment and the position up to which a write-back has been started.
+    written_back: (Offset, u64),
+    /// The end of the batches that the direct sync in progress covers.
+    flushing_end: Mutex<Option<LogPosition>>,
+}
+
+impl Backlog {
+    pub(super) fn new() -> Self {
+        Self {
+            unsynced_bytes: 0,
+            last_sync_bytes: 0,
+            new_bytes: 0,
+            tail_start: None,
+            written_back: (Offset::NONE, 0),
+            flushing_end: Mutex::new(None),
+        }
+    }
+
+    pub(super) fn unsynced_bytes(&self) -> u64 {
+        self.unsynced_bytes
+    }
+
+    /// Returns an estimate of the bytes that the next sync will cover.
+    pub(super) fn bytes_per_sync(&self) -> u64 {
+        self.unsynced_bytes.max(self.last_sync_bytes)
+    }
+
+    pub(super) fn tail_start(&self) -> Option<LogPosition> {
+        self.tail_start
+    }
+
+    pub(super) fn add(&mut self, bytes: u64) {
+        self.unsynced_bytes += bytes;
+        self.new_bytes += bytes;
+    }
+
+    pub(super) fn take_new_bytes(&mut self) -> u64 {
+        std::mem::take(&mut self.new_bytes)
+    }
+
+    /// Undoes [`Self::take_new_bytes`].
+    pub(super) fn return_new_bytes(&mut self, bytes: u64) {
+        self.new_bytes += bytes;
+    }
+
+    /// Records that the batches before `end` are in a frame of the journal.
+    pub(super) fn hand_to_journal(&mut self, end: LogPosition) {
+        self.tail_start = Some(end);
+    }
+
+    /// `end` is `None` if the direct sync that begins covers nothing.
+    pub(super) fn begin_flush(&self, end: Option<LogPosition>) {
+        *self.flushing_end.lock() = end;
+    }
+
+    /// Lets the next tail begin where the direct sync has ended, unless the log was changed under it.
+    pub(super) fn end_flush(&mut self, is_undisturbed: bool) {
+        let end = self.flushing_end.get_mut().take().filter(|_| is_undisturbed);
+        self.tail_start = self.tail_start.max(end);
+    }
+
+    /// Records that the active `segment` is synced up to `position`, and has `size` bytes.
+    pub(super) fn mark_synced(&mut self, segment: Offset, position: u64, size: u64) {
+        let before = std::mem::replace(&mut self.unsynced_bytes, size.saturating_sub(position));
+        self.last_sync_bytes = before.saturating_sub(self.unsynced_bytes);
+        self.written_back = (segment, position);
+    }
+
+    /// Starts the write-back of `segment` up to `position`, if that is at least `step` bytes. Returns where it begins.
+    pub(super) fn begin_write_back(&mut self, segment: Offset, position: u64, step: u64) -> Option<u64> {
+        let from = if self.written_back.0 == segment { self.written_back.1 } else { 0 };
+        if position < from + step {
+            return None;
+        }
+        self.written_back = (segment, position);
+        Some(from)
+    }
+
+    /// Makes the next flush sync the log's own files.
+    pub(super) fn truncate(&mut self) {
+        self.tail_start = None;
+    }
+
+    pub(super) fn check(&self, log_end_offset: Offset) {
+        let start = self.tail_start;
+        assert!(start.is_none_or(|start| start.offset <= log_end_offset), "{start:?}, end {log_end_offset}");
+    }
+}
