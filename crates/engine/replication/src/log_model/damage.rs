@@ -35,6 +35,10 @@ pub(super) struct Harmed {
 }
 
 impl Harmed {
+    pub(super) fn condemn(&mut self) {
+        self.is_condemned = true;
+    }
+
     pub(super) fn note(&mut self, error: &StorageError) {
         self.is_condemned |= matches!(error, StorageError::LostBeginning { .. });
     }

@@ -2,13 +2,14 @@
 
 use bytes::Bytes;
 use model::{BatchHeader, Millis, Offset};
-use storage::CopyPosition;
 use storage::epoch_cache::LeaderEpochCache;
 use storage::log::TieredStart;
 use storage::producer_state::ProducerState;
+use storage::{CopyPosition, StorageError};
 use timebase::Monotonic;
 
 use super::checks::{Bucket, read_local};
+use super::damage::Harmed;
 use super::replica::{Outcome, partition};
 use super::script::Role;
 use super::world::World;
@@ -20,7 +21,11 @@ impl World {
         let [leader, node] = &mut self.nodes;
         let follower = &node.replica;
         if let Some(offset) = node.diverges_at() {
-            follower.log.truncate_to(Offset(offset))?;
+            let truncated = follower.log.truncate_to(Offset(offset));
+            if matches!(truncated, Err(StorageError::Damaged { .. })) {
+                node.harmed.iter_mut().for_each(Harmed::condemn);
+            }
+            truncated?;
             node.divergence = None;
             return Ok(());
         }
@@ -42,7 +47,9 @@ impl World {
         if is_in_sync {
             leader.lock().release_copy(copy.reader);
         } else if !leader.log.admit_copy(copy, Monotonic(now.0))? {
-            follower.logs.restart_move(&partition())?;
+            if follower.logs.restart_move(&partition()).is_err() {
+                follower.logs.discard_future(&partition());
+            }
             return Ok(follower.log.restart_at(Offset(0), now)?);
         }
         let mut records = match read_local(&leader.log, offset..Offset(i64::MAX), max_bytes, is_harmed) {

@@ -300,3 +300,47 @@ fn a_kill_during_a_truncation_forgets_no_abort() {
         run(Topic { policy: Tiered, timestamps: Missing, segment_bytes: 200 }, &steps);
     }
 }
+
+#[test]
+fn a_tiered_segment_does_not_return_without_its_transaction_index() {
+    for count in 1..12 {
+        let aborted = [write(2, false, 9), End(2), write(4, true, 2), write(4, true, 2), Settle, Upload];
+        let steps = [
+            &aborted[..],
+            &[Maintain(Follower), Probe(Follower, count), Retention(Follower), Maintain(Follower)],
+        ]
+        .concat();
+        run(Topic { policy: Tiered, timestamps: Ordered, segment_bytes: 200 }, &steps);
+    }
+}
+
+#[test]
+fn a_swap_that_fails_halfway_is_not_followed_by_another() {
+    for changes in 30..80 {
+        let steps = [
+            write(4, false, 39),
+            write(4, true, 244),
+            write(0, true, 234),
+            Settle,
+            RefuseWithin(Leader, changes),
+            Compaction(Leader),
+            Compaction(Leader),
+        ];
+        run(Topic { policy: Compact, timestamps: Missing, segment_bytes: 200 }, &steps);
+    }
+}
+
+/// The first move fails after it has created its directory, which then lies beside the log.
+#[test]
+fn a_leftover_future_log_does_not_take_the_checkpoints_of_its_log() {
+    let steps = [
+        write(0, false, 134),
+        Settle,
+        RefuseWithin(Leader, 1),
+        Move(Leader),
+        Move(Leader),
+        DeleteRecords(197),
+        Restart(Leader, Kill),
+    ];
+    run(Topic { policy: Delete, timestamps: Ordered, segment_bytes: 1_000 }, &steps);
+}

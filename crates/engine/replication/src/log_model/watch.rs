@@ -58,7 +58,7 @@ impl Watch {
             }),
             Some(Mishap::FullDisk { after, is_any: false }) => fs.fail_write(after, platform::Errno::NOSPC),
             Some(Mishap::FullDisk { after, is_any: true }) => {
-                fs.fail_operation(after, platform::Errno::NOSPC)
+                fs.fail_operation(after, platform::Errno::NOSPC);
             }
             None => {}
         }

@@ -302,6 +302,7 @@ impl World {
         match Replica::start(image, starts, promise, &self.config, Millis(self.now)) {
             Ok(replica) => {
                 replica.check_promise(promise);
+                let diverges_at = diverges_at.into_iter().chain(self.old_batch_of(&replica, promise)).min();
                 View { log: &replica.log, diverges_at, ..self.view(role) }.check();
             }
             Err(error) => assert!(self.nodes[role as usize].harmed.is_some(), "{role:?}: {error}"),
@@ -329,11 +330,29 @@ impl World {
         match started {
             Ok(replica) => {
                 replica.check_promise(promise);
+                if let Some(at) = self.old_batch_of(&replica, promise).filter(|_| role == Role::Follower) {
+                    let node = self.node(role);
+                    if node.diverges_at().is_none_or(|known| at < known) {
+                        node.divergence = Some(Divergence { at, history: None });
+                    }
+                }
                 self.node(role).replica = replica;
                 self.rejoin(role);
             }
             Err(error) => self.handle_refusal(role, image, promise, &error),
         }
+    }
+
+    /// Returns the first offset after the promised ones that has another leader epoch than in the list. A crash can undo a truncation
+    /// that no durable record follows, and the follower's next fetch repeats it.
+    fn old_batch_of(&self, replica: &Replica, promise: Promise) -> Option<i64> {
+        let log = replica.lock();
+        let is_old = |offset: &i64| {
+            let epoch = (*offset < self.list.end()).then(|| self.list.holding(*offset).leader_epoch);
+            log.epoch_for_offset(Offset(*offset)).is_some_and(|own| Some(own.0) != epoch)
+        };
+        let end = log.log_end_offset().0.min(self.list.end() + 1);
+        (promise.end.max(log.log_start_offset().0)..end).find(is_old)
     }
 
     /// Continues with a log that was just opened.
@@ -440,7 +459,11 @@ impl World {
             let leader = &self.nodes[0].replica;
             drop(leader.fs.sync_dir(&leader.log.dir().path().join(partition().to_string())));
             self.diverge_from(at);
-            self.list.switch_to(history.expect("the follower is electable"), at);
+            match history {
+                Some(history) => self.list.switch_to(history, at),
+                // It must take over from a damaged leader.
+                None => _ = self.nodes[0].replica.log.truncate_to(Offset(at)).unwrap(),
+            }
         }
         self.begin_epoch();
         self.view(Role::Leader).check();

@@ -3,6 +3,7 @@
 use model::{Millis, Offset};
 
 use super::{Log, StorageError};
+use crate::damage::Damage;
 use crate::epoch_cache::LeaderEpochCache;
 use crate::fs::serving::run_blocking;
 use crate::producer_snapshots::write_snapshot;
@@ -63,8 +64,17 @@ impl Log {
     /// Returns the log end offset that [`Self::truncate_to`] would produce, and the digest of the durable records that would remain.
     ///
     /// # Errors
-    /// `Corrupt` if an index is damaged, so that the truncation would fail halfway; `Io`.
-    pub(crate) fn plan_truncation(&self, offset: Offset) -> Result<(Offset, Option<Digest>), StorageError> {
+    /// `Corrupt` if an index is damaged, so that the truncation would fail halfway. `Damaged` if it would also remove damaged records
+    /// below `high_watermark`, so that the log would seem complete without them. `Io`.
+    pub(crate) fn plan_truncation(
+        &self,
+        offset: Offset,
+        high_watermark: Offset,
+    ) -> Result<(Offset, Option<Digest>), StorageError> {
+        let is_cut = |it: &&Damage| it.from < offset.min(high_watermark) && offset <= it.to;
+        if let Some(damage) = self.damage().iter().find(is_cut).filter(|_| offset < self.log_end_offset) {
+            return Err(self.damaged(damage));
+        }
         let end = self.end_if_truncated_to(offset)?;
         self.indexed_transactions(end, Offset(i64::MAX))?;
         Ok((end, self.digest(self.log_start_offset..end.min(self.durability.recovery_point()))))

@@ -55,7 +55,7 @@ impl ManagedLog {
             self.store_offsets()?;
         }
         let _structure = self.structure();
-        let planned = self.lock().map_err(gone)?.plan_truncation(offset);
+        let planned = self.lock().map_err(gone)?.plan_truncation(offset, self.high_watermark());
         let (end, digest) = planned.inspect_err(|error| self.check_disk(error))?;
         let truncate = || {
             self.limit_high_watermark(end);

@@ -2,6 +2,8 @@
 
 use std::path::Path;
 
+use storage::fs::Fs as _;
+
 use super::*;
 use crate::log_model::damage::files;
 use crate::log_model::script::{Harm, Role, Stop};
@@ -123,4 +125,37 @@ fn a_damaged_header_does_not_change_the_state_of_its_producer() {
         world.step(damage(&world, Leader, Some(Kill), ".log", FlippedBit(8 * byte + bit)));
         world.run(&[Retry { producer: 3, back: 0 }, Settle, write(3, true, 0), write(3, true, 0), Settle]);
     }
+}
+
+/// The lost segment has offsets 3 to 6, of which 3 to 5 are committed. A log that ended at 3 would stay in the ISR without them.
+#[test]
+fn a_truncation_does_not_hide_the_loss_of_committed_records() {
+    let mut world = World::new(Topic { policy: Delete, timestamps: Ordered, segment_bytes: 200 });
+    world.run(&[write(4, true, 2), Set(Payload(1)), write(4, true, 2), Settle, Set(Payload(0))]);
+    world.run(&[write(4, true, 0), write(4, true, 2), write(4, true, 2), Flush(Leader)]);
+    world.step(damage(&world, Leader, Some(Clean), "3.log", Removed));
+    world.run(&[Failover, Probe(Follower, 1), Fetch(1)]);
+    assert!(world.replica(Follower).lock().log_end_offset().0 >= world.committed);
+    world.step(Settle);
+}
+
+#[test]
+fn a_segment_that_is_lost_in_a_new_log_is_checkpointed_as_damage() {
+    let steps = [write(2, false, 69), write(1, true, 128), Settle];
+    for changes in 20..50 {
+        let mut world = World::new(Topic { policy: Delete, timestamps: Missing, segment_bytes: 200 });
+        world.run(&steps);
+        world.step(damage(&world, Leader, None, ".log", SegmentRemoved));
+        world.run(&[StopWithin(Leader, Kill, changes), Scrub(Leader), Settle]);
+    }
+}
+
+#[test]
+fn a_transaction_stays_open_if_the_segment_with_its_batch_is_lost() {
+    let mut world = World::new(Topic { policy: Delete, timestamps: Ordered, segment_bytes: 200 });
+    world.run(&[write(4, true, 2), write(4, true, 2), write(0, true, 2), write(4, true, 2)]);
+    world.run(&[write(4, true, 2), write(4, true, 2), write(4, true, 2), Settle, Maintain(Follower)]);
+    world.replica(Follower).fs.remove_file(Path::new("/a/orders-0/00000000000000000018.snapshot")).unwrap();
+    world.step(damage(&world, Follower, Some(Kill), "06.log", SegmentRemoved));
+    world.step(Settle);
 }
