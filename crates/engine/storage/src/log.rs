@@ -71,6 +71,7 @@ pub(crate) use cleaning::{
     Changed as CleaningChanged, CleaningPlan, LastOfProducer, SealedFile, SegmentShape,
 };
 pub use copies::{CopiedBatches, InvalidCopy};
+pub use deep_check::set_deep_checks;
 use durability::Durability;
 use epochs::Epochs;
 pub use read::ReadBounds;
@@ -317,6 +318,7 @@ impl Log {
         if let Some(stored) = &self.stored {
             stored.check(end);
         }
+        self.maybe_check_deeply();
     }
 }
 

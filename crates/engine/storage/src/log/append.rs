@@ -487,6 +487,7 @@ impl Log {
         stored.segments.push(segment);
         stored.unsynced.dir(base_offset);
         stored.file.restart(new_len, purged_at);
+        self.maybe_check_deeply();
         Ok(())
     }
 }

@@ -1,6 +1,7 @@
 //! Derives a log's state afresh from its batches, and compares it with memory and the indexes. For tests, since it reads the whole log.
 
 use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use model::batch::check_crc;
 use model::{BatchHeader, Batches, Offset, ProducerId, TransactionMarker};
@@ -17,7 +18,20 @@ use crate::txn_index::AbortedTxn;
 /// A stored batch, with the outcome if it is a transaction marker.
 type Found = (BatchHeader, Option<TransactionMarker>);
 
+static IS_ENABLED: AtomicBool = AtomicBool::new(false);
+
+/// Sets whether every log of this process checks itself after each structural change, such as a roll, a truncation or a compaction.
+pub fn set_deep_checks(is_enabled: bool) {
+    IS_ENABLED.store(is_enabled, Ordering::Relaxed);
+}
+
 impl Log {
+    pub(super) fn maybe_check_deeply(&self) {
+        if IS_ENABLED.load(Ordering::Relaxed) {
+            self.check_deeply();
+        }
+    }
+
     /// Compares the producers, aborted transactions, leader epochs and largest timestamps with the batches. Does nothing if the log
     /// is damaged or cannot be read.
     ///
