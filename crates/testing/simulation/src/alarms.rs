@@ -88,6 +88,8 @@ pub(crate) enum Cause {
     Copied,
     /// The disk is a copy, in which this log has a hole within offsets that the node's own recovery would have cut off.
     Torn(String, Range<i64>),
+    /// A power cut has changed this restored log from this offset on, before its first checkpoint.
+    TornCopy(String, i64),
     /// The oldest segments were removed on all nodes.
     OldestSegmentsRemoved,
 }
@@ -107,6 +109,10 @@ static STOPPING: Mutex<Vec<Process>> = Mutex::new(Vec::new());
 
 /// Notes that a fault has begun. Its excuse lasts until [`end`].
 pub(crate) fn expect(machine: Machine, cause: Cause) {
+    // The deep check takes intact batches for the truth, but a flipped offset or a skipped marker leaves them intact.
+    if matches!(cause, Cause::Damage(_) | Cause::Torn(..)) {
+        storage::log::set_deep_checks(false);
+    }
     EXCUSES.lock().push(Excuse { machine, cause, until: Duration::MAX, is_reported: false });
 }
 
@@ -120,7 +126,8 @@ pub(crate) fn end(machine: Machine, cause: &Cause) {
 /// Ends the excuses, because the cluster has converged and every repair is done. Damage to a log that nothing has read since may still be found.
 /// An only replica keeps the hole of a torn write, so each later backup reports it again.
 pub(crate) fn end_all() {
-    let is_undiscovered = |it: &Excuse| matches!(it.cause, Cause::Damage(Some(_))) && !it.is_reported;
+    let is_undiscovered =
+        |it: &Excuse| matches!(it.cause, Cause::Damage(Some(_)) | Cause::TornCopy(..)) && !it.is_reported;
     for excuse in
         EXCUSES.lock().iter_mut().filter(|it| !is_undiscovered(it) && !matches!(it.cause, Cause::Torn(..)))
     {
@@ -159,14 +166,22 @@ impl Cause {
             Self::Lost => has(OF_LOST_DISK),
             Self::OldestSegmentsRemoved => has(&[LOST_BEGINNING]),
             Self::Copied => has(&[REFETCHED]),
-            Self::Torn(log, offsets) => {
-                let offset_after = |text| line.split_once(text)?.1.split(' ').next()?.parse().ok();
-                let is_within = |text| offset_after(text).is_some_and(|it| offsets.contains(&it));
-                line.contains(&format!("{log} "))
-                    && OF_HOLE.iter().any(|&(part, text)| has(&[part]) && is_within(text))
+            Self::Torn(log, offsets) => reports_hole(line, log, offsets),
+            // The leader supplies the records.
+            Self::TornCopy(log, from) => {
+                let is_refetched = has(&[REFETCHED]) && line.contains(&format!("{log} "));
+                is_refetched || !has(&[UNSUPPLIED]) && reports_hole(line, log, &(*from..i64::MAX))
             }
         }
     }
+}
+
+/// Returns whether a line is about a hole in `log` that begins within `offsets`.
+fn reports_hole(line: &str, log: &str, offsets: &Range<i64>) -> bool {
+    let offset_after = |text| line.split_once(text)?.1.split(' ').next()?.parse().ok();
+    let is_within = |text| offset_after(text).is_some_and(|it| offsets.contains(&it));
+    line.contains(&format!("{log} "))
+        && OF_HOLE.iter().any(|&(part, text)| line.contains(part) && is_within(text))
 }
 
 /// Returns whether a line names a log, as `TOPIC-PARTITION` or in two fields.

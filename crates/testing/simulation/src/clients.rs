@@ -17,10 +17,10 @@ use protocol::{Records, UnknownTags, tags};
 use tracing::debug;
 use virtual_os::Machine;
 
-use crate::alarms;
 use crate::ledger::{Fetched, Seen, Sent, VALUE_LEN_MAX};
 use crate::plan::{BROKER_PORT, host};
 use crate::random::{millis, one_in, pause, pick, shuffled};
+use crate::{alarms, disk};
 
 /// The last versions that name topics.
 pub(crate) const PRODUCE_VERSION: i16 = 12;
@@ -164,10 +164,13 @@ pub(crate) async fn fetch(
     };
     let Records::Bytes(bytes) = &data.records else { return Ok(fetched) };
     if bytes.is_empty() && from < data.last_stable_offset {
-        // After a power cut, a replica's high watermark can lie in a gap that compaction has left. Some clients skip whatever an empty
-        // response leaves out, so the ledger must find no record there that is still needed.
+        // The one exception: after a crash, a replica's high watermark can lie in a gap that compaction has left. Some clients skip
+        // whatever an empty response leaves out, so the ledger must find no record there that is still needed.
+        let mut stored = disk::stored_batches(broker.0, &format!("{topic}-{partition}"));
+        stored.retain(|it| it.records_count > 0 && it.last_offset().0 >= from);
+        let is_gap = stored.iter().all(|it| it.last_offset().0 >= data.last_stable_offset);
         assert!(
-            is_compacted(cluster, topic).await?,
+            is_gap && is_compacted(cluster, topic).await?,
             "{topic}-{partition} on {broker}: nothing at offset {from}: {data:?}"
         );
         fetched.offsets.end = data.last_stable_offset;

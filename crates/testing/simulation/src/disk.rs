@@ -10,7 +10,8 @@ use std::sync::{Arc, OnceLock};
 use std::thread::sleep;
 use std::time::Duration;
 
-use model::{Batches, Millis, Offset};
+use model::batch::check_crc;
+use model::{BatchHeader, Batches, Millis, Offset};
 use parking_lot::{Mutex, MutexGuard};
 use platform::Errno;
 use platform::host::BOOT_ID_PATH;
@@ -142,21 +143,34 @@ impl Disk {
         Self::over(fs, self.identity).with_new_boot_id()
     }
 
-    /// Returns the restored logs whose segments a power cut has changed before their first checkpoint. They are recovered as copies again,
-    /// and a copy cannot tell a torn write from damage.
-    pub(crate) fn torn_copies(&self, before: &Self) -> BTreeSet<String> {
-        let (paths, mut torn) = (self.paths(), BTreeSet::new());
-        for list in paths.iter().filter(|path| path.ends_with(".unverified-copied")) {
-            let before = before.fs.crash_of_process();
+    /// Returns the restored logs whose segments a power cut has changed before their first checkpoint, each with the first offset that
+    /// differs. They are recovered as copies again, and a copy cannot tell a torn write from damage.
+    pub(crate) fn torn_copies(&self, before: &Self) -> BTreeMap<String, Offset> {
+        let mut torn = BTreeMap::new();
+        for list in self.paths().iter().filter(|path| path.ends_with(".unverified-copied")) {
+            let before = before.after_kill();
             for log in load_offsets(&self.fs, list).unwrap_or_default().keys().map(ToString::to_string) {
                 let dir = list.with_file_name(&log);
-                let mut segments = paths.iter().filter(|path| log_of_segment(path) == Some(&dir));
-                if segments.any(|path| read_file(&self.fs, path) != read_file(&before, path)) {
-                    torn.insert(log);
-                }
+                let kept: BTreeSet<_> = self.batches_in(&dir).into_iter().map(|it| it.base_offset).collect();
+                let written = before.batches_in(&dir).into_iter().map(|it| it.base_offset);
+                torn.extend(
+                    written.filter(|offset| !kept.contains(offset)).min().map(|offset| (log, offset)),
+                );
             }
         }
         torn
+    }
+
+    /// Returns the intact batches of the segments in a log's directory, up to the first defect of each.
+    fn batches_in(&self, dir: &Path) -> Vec<BatchHeader> {
+        let names = self.fs.read_dir(dir).unwrap_or_default();
+        let segments = names.iter().filter(|name| name.ends_with(".log"));
+        let mut headers = Vec::new();
+        for bytes in segments.filter_map(|name| read_file(&self.fs, &dir.join(name))) {
+            let intact = Batches::new(&bytes).map_while(Result::ok).take_while(|it| check_crc(it.1).is_ok());
+            headers.extend(intact.map(|(header, _)| header));
+        }
+        headers
     }
 
     /// Returns a backup of the files.
@@ -365,6 +379,20 @@ impl Disk {
         tokio::time::sleep(half).await;
         write.complete(result);
     }
+}
+
+/// By node, the disk of its latest process.
+static DISKS: Mutex<BTreeMap<i32, Disk>> = Mutex::new(BTreeMap::new());
+
+pub(crate) fn remember(node: i32, disk: &Disk) {
+    DISKS.lock().insert(node, disk.clone());
+}
+
+/// Returns the batches of a log, such as `orders-0`, in the files of a node's latest process.
+pub(crate) fn stored_batches(node: i32, log: &str) -> Vec<BatchHeader> {
+    let disk = DISKS.lock()[&node].clone();
+    let dirs = disk.paths().into_iter().filter(|path| path.ends_with(log));
+    dirs.flat_map(|dir| disk.batches_in(&dir)).collect()
 }
 
 pub(crate) fn log_of_segment(path: &Path) -> Option<&Path> {

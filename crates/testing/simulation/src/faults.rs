@@ -6,8 +6,8 @@ mod disks;
 mod network;
 pub(crate) mod operator;
 mod processes;
+mod script;
 
-use std::hash::RandomState;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
@@ -19,11 +19,13 @@ use virtual_os::elapsed;
 pub(crate) use disks::DiskFault;
 pub(crate) use network::NetworkFault;
 pub(crate) use processes::{ProcessFault, stop_all};
+use script::{Cue, Strike, Victim};
+pub(crate) use script::{Script, Strikes};
 
 use crate::focus::Focus;
 use crate::nodes::Node;
-use crate::plan::Quorum;
-use crate::random::{millis, one_in, pause, pick, shuffled};
+use crate::plan::{Plan, Quorum};
+use crate::random::{pause, pick, shuffled};
 use crate::world::World;
 use crate::{clocks, convergence, history};
 
@@ -40,109 +42,52 @@ pub(crate) enum Fault {
     StoreErrors,
 }
 
-/// Injects a random subset of the faults, some of them at the same time.
-pub(crate) async fn inject(world: &World) {
-    let all = ProcessFault::ALL.map(Fault::Process).into_iter().chain(DiskFault::ALL.map(Fault::Disk));
-    let all = all.chain(NetworkFault::ALL.map(Fault::Network)).chain([
-        Fault::ClockStep,
-        Fault::WrongClock,
-        Fault::StoreErrors,
-    ]);
-    let rarity = pick(&[3, 8]);
-    let mut chosen: Vec<Fault> = all.filter(|_| one_in(rarity)).collect();
-    chosen.extend([0, 1].map(|_| Fault::Process(pick(&ProcessFault::SEVERE))));
-    chosen.retain(|fault| fault.applies_to(world));
-    let mut typical = typical_of(world.plan.focus);
-    typical.retain(|fault| fault.applies_to(world));
-    let is_orderly = world.plan.focus.is_orderly();
-    info!(faults = ?chosen);
-    // A replica misses a tombstone, or records that are only in the store, only if it is away for long.
-    let longest_ms = match world.plan.focus {
-        Focus::Compaction | Focus::ReusedName | Focus::Tiering => 10_000,
-        Focus::Metadata | Focus::Transactions => 5_000,
-        Focus::Undelete => 3_000,
-        _ => pick(&[1_500, 5_000, 10_000]),
-    };
-    // Nearly every fault stops a single node, which then does little that the next one could interrupt.
-    let calm_ms = if world.nodes.len() == 1 { pick(&[0, 4_000]) } else { 0 };
-    let end = elapsed() + millis(30_000..=50_000);
-    let duration = || pick(&[millis(0..=500), millis(0..=longest_ms), millis(longest_ms / 2..=longest_ms)]);
+/// Begins the history's line about a strike, before its number.
+pub(crate) const STRIKE: &str = "strike ";
+
+/// Carries out the script, some of its strikes at the same time.
+pub(crate) async fn inject(world: &World, script: &Script) {
+    let end = elapsed() + script.duration;
     let series = async {
-        let selection = RandomState::new();
-        while elapsed() < end {
-            if !typical.is_empty()
-                && (is_orderly || !one_in(if world.plan.focus == Focus::ReusedName { 8 } else { 3 }))
-            {
-                world.await_writes(10).await;
-                pick(&typical)
-                    .inject(world, choose_victim(world).await, millis(longest_ms / 4..=longest_ms))
-                    .await;
-            } else if one_in(2) {
-                ambush(world, &selection, pick(&chosen), duration()).await;
-            } else {
-                world.await_writes(pick(&[10, 40])).await;
-                pick(&chosen).inject(world, choose_victim(world).await, duration()).await;
-            }
+        for strike in script.series.iter().take_while(|_| elapsed() < end) {
+            carry_out(world, strike).await;
             allow_next_disk_loss(world).await;
-            pause(0..=calm_ms).await;
+            sleep(strike.calm_after).await;
         }
     };
-    // Mostly absent: a cluster that is nearly always down does little that a fault could interrupt.
     let overlapping = async {
-        let is_present = !is_orderly && one_in(if typical.is_empty() { 2 } else { 6 });
-        while is_present && elapsed() < end {
-            pick(&chosen).inject(world, None, duration()).await;
-            world.await_writes(pick(&[10, 40])).await;
+        for strike in script.overlapping.iter().take_while(|_| elapsed() < end) {
+            carry_out(world, strike).await;
         }
     };
     tokio::join!(series, overlapping);
     clocks::catch_up();
 }
 
-/// Returns the faults that a feature has most to fear.
-fn typical_of(focus: Focus) -> Vec<Fault> {
-    use DiskFault::{Decay, Removal, RestoredBackup};
-    use Fault::{Disk, Network, Process, StoreErrors};
-    use NetworkFault::{Isolation, StaleMetadata};
-    use ProcessFault::{Churn, Rotation, StaggeredCrash, TimedPowerCutOfAll};
-    match focus {
-        Focus::Compaction => vec![Process(Churn), Process(Rotation)],
-        Focus::Deletions => vec![Process(Churn), Process(Rotation), Network(Isolation)],
-        Focus::LossyElections => vec![Process(Churn)],
-        Focus::Damage => vec![Disk(Decay), Disk(Decay), Disk(Removal), Disk(Removal), Process(Churn)],
-        Focus::Metadata => vec![Process(Rotation)],
-        Focus::ReusedName => vec![Network(StaleMetadata)],
-        Focus::Undelete => vec![Process(Rotation), Disk(RestoredBackup), Disk(RestoredBackup)],
-        Focus::Unsynced => vec![Process(StaggeredCrash)],
-        Focus::Transactions | Focus::Groups | Focus::Queues | Focus::Schemas => {
-            vec![Process(Churn), Process(TimedPowerCutOfAll), Network(Isolation), Network(Isolation)]
-        }
-        Focus::Tiering => {
-            vec![
-                Process(Churn),
-                Process(Rotation),
-                Disk(DiskFault::Replaced),
-                Network(Isolation),
-                StoreErrors,
-            ]
-        }
-        Focus::Scale => vec![Process(Churn), Process(Rotation), Disk(DiskFault::Replaced)],
-        Focus::Tables => vec![Process(Churn), Network(Isolation), StoreErrors],
-        Focus::Mixed | Focus::Availability | Focus::Reassignments | Focus::Mirrors | Focus::Upgrade => {
-            Vec::new()
-        }
-    }
-}
-
-/// Strikes a node just after it has logged something unusual, with a power cut or with `fault`.
-async fn ambush(world: &World, selection: &RandomState, fault: Fault, duration: Duration) {
-    let Ok(Ok(machine)) = timeout(AMBUSH_WAIT_MAX, history::after_rare_event(selection.clone())).await else {
+async fn carry_out(world: &World, strike: &Strike) {
+    // A full disk would remove the files of the deleted topic.
+    if strike.fault == Fault::Disk(DiskFault::Full) && world.undeletes_topics.get() {
         return;
+    }
+    let victim = match strike.cue {
+        Cue::Writes(records, victim) => {
+            world.await_writes(records).await;
+            match victim {
+                Victim::Any => None,
+                Victim::Broker(id) => Some(id),
+                Victim::ActiveController => active_controller(world).await,
+            }
+        }
+        Cue::RareEvent { selection, delay } => {
+            let Ok(Ok(machine)) = timeout(AMBUSH_WAIT_MAX, history::after_rare_event(selection)).await else {
+                return;
+            };
+            sleep(delay).await;
+            world.nodes.iter().find(|node| node.machine == machine).map(|node| node.id)
+        }
     };
-    let victim = world.nodes.iter().find(|node| node.machine == machine).map(|node| node.id);
-    pause(0..=pick(&[0, 20, 300, 1_500])).await;
-    let cuts = [ProcessFault::PowerCut, ProcessFault::PowerCutOfAll].map(Fault::Process);
-    pick(&[cuts[0], cuts[1], fault]).inject(world, victim, duration).await;
+    info!("{STRIKE}{}: {:?} for {:?}, at {:?}", strike.number, strike.fault, strike.duration, strike.cue);
+    strike.fault.inject(world, victim, strike.duration).await;
 }
 
 /// Lets some runs lose another disk, if the cluster soon recovers from the last loss.
@@ -174,14 +119,12 @@ async fn allow_next_disk_loss(world: &World) {
 }
 
 impl Fault {
-    fn applies_to(self, world: &World) -> bool {
+    fn applies_to(self, plan: &Plan) -> bool {
+        let is_cluster = plan.nodes().len() > 1;
         match self {
-            Self::Network(fault) => world.nodes.len() > 1 || fault == NetworkFault::BadClientLink,
-            Self::StoreErrors => world.plan.is_tiered || world.plan.has_tables,
-            Self::Process(ProcessFault::Churn) | Self::Disk(DiskFault::RestoredBackup) => {
-                world.nodes.len() > 1
-            }
-            Self::Disk(DiskFault::Full) => !world.undeletes_topics.get(),
+            Self::Network(fault) => is_cluster || fault == NetworkFault::BadClientLink,
+            Self::StoreErrors => plan.is_tiered || plan.has_tables,
+            Self::Process(ProcessFault::Churn) | Self::Disk(DiskFault::RestoredBackup) => is_cluster,
             _ => true,
         }
     }
@@ -224,12 +167,7 @@ impl Fault {
 
 /// Returns the active controller, or any broker.
 pub(crate) async fn choose_victim(world: &World) -> Option<i32> {
-    match world.plan.focus {
-        Focus::Metadata if !one_in(3) => active_controller(world).await,
-        Focus::Availability if one_in(2) => active_controller(world).await,
-        _ if one_in(4) => active_controller(world).await,
-        _ => Some(pick(&world.plan.brokers)),
-    }
+    if rand::random_ratio(5, 8) { active_controller(world).await } else { Some(pick(&world.plan.brokers)) }
 }
 
 pub(crate) async fn active_controller(world: &World) -> Option<i32> {

@@ -3,7 +3,7 @@
 use std::backtrace::Backtrace;
 use std::collections::BTreeMap;
 use std::fmt::{self, Write as _};
-use std::hash::{BuildHasher as _, RandomState};
+use std::hash::{DefaultHasher, Hash, Hasher as _};
 use std::io::Write as _;
 
 use parking_lot::Mutex;
@@ -12,8 +12,6 @@ use tracing::field::{Field, Visit};
 use tracing::span::{Attributes, Id, Record};
 use tracing::{Event, Level, Metadata, Subscriber};
 use virtual_os::Machine;
-
-use crate::random::one_in;
 
 /// Begins a line with a log statement's location, and the number of its events.
 pub(crate) const MARK: &str = "mark ";
@@ -39,7 +37,7 @@ static WAITERS: Mutex<Vec<(Machine, u32, oneshot::Sender<()>)>> = Mutex::new(Vec
 static READERS: Mutex<Vec<(&str, oneshot::Sender<Logged>)>> = Mutex::new(Vec::new());
 
 /// The pending call of [`after_rare_event`].
-static AMBUSH: Mutex<Option<(RandomState, oneshot::Sender<Machine>)>> = Mutex::new(None);
+static AMBUSH: Mutex<Option<(u64, oneshot::Sender<Machine>)>> = Mutex::new(None);
 
 /// Records all events from now on, and makes any panic end the process.
 pub(crate) fn begin() {
@@ -82,15 +80,20 @@ fn notify_readers(source: Machine, line: &str) {
 
 /// Resolves when any machine logs a rare event, and returns that machine. `selection` selects half of the log statements, and
 /// the `n`th event of a statement counts with a probability of 1/`n`.
-pub(crate) fn after_rare_event(selection: RandomState) -> oneshot::Receiver<Machine> {
+pub(crate) fn after_rare_event(selection: u64) -> oneshot::Receiver<Machine> {
     let (sender, receiver) = oneshot::channel();
     *AMBUSH.lock() = Some((selection, sender));
     receiver
 }
 
-fn spring_ambush(source: Machine, location: (&str, u32), count: u32) {
-    let selection = AMBUSH.lock().as_ref().map(|(selection, _)| selection.hash_one(location));
-    if selection.is_some_and(|hash| hash.is_multiple_of(2)) && one_in(count) {
+/// A statement is known by its file and its first word, so that a change of other lines leaves the selection as it is.
+fn spring_ambush(source: Machine, file: &str, message: &str, count: u32) {
+    let Some(selection) = AMBUSH.lock().as_ref().map(|(selection, _)| *selection) else { return };
+    let mut hasher = DefaultHasher::new();
+    (selection, file, message.split_whitespace().next()).hash(&mut hasher);
+    let is_selected = hasher.finish().is_multiple_of(2);
+    count.hash(&mut hasher);
+    if is_selected && hasher.finish().is_multiple_of(count.into()) {
         let due = AMBUSH.lock().take();
         due.into_iter().for_each(|(_, sender)| sender.send(source).unwrap_or_default());
     }
@@ -156,6 +159,7 @@ impl Subscriber for Recorder {
     fn event(&self, event: &Event<'_>) {
         let metadata = event.metadata();
         let mut line = Line(format!("{} {:5}", place(), metadata.level()));
+        let message_start = line.0.len();
         event.record(&mut line);
         writeln!(LINES.lock(), "{}", line.0).unwrap();
         let location = (metadata.file().unwrap_or_default(), metadata.line().unwrap_or_default());
@@ -166,7 +170,7 @@ impl Subscriber for Recorder {
             count_event(process.machine());
             notify_readers(process.machine(), &line.0);
             if !location.0.contains("/faults") {
-                spring_ambush(process.machine(), location, count);
+                spring_ambush(process.machine(), location.0, &line.0[message_start..], count);
             }
         }
     }

@@ -7,7 +7,7 @@
 //!                                               └──────────────────▶ ledger ◀─────────────────────┘
 //! ```
 //!
-//! `twins` is a second scenario, for idle partitions.
+//! The faults are a script, which is drawn first. `twins` is a second scenario, for idle partitions, and `calm` a third, which spans days.
 //!
 //! Each seed runs in a process of its own (`runner`). A violation is a panic, which ends the process with its `history`.
 //! `docs/testing.md` has the commands.
@@ -17,6 +17,7 @@
 
 mod alarms;
 mod availability;
+mod calm;
 mod clients;
 mod clocks;
 mod convergence;

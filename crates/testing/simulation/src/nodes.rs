@@ -10,7 +10,7 @@ use tracing::info;
 use virtual_os::{Machine, Process, elapsed};
 
 use crate::alarms::{self, Cause};
-use crate::disk::Disk;
+use crate::disk::{self, Disk};
 use crate::plan::{Settings, host};
 
 pub(crate) struct Node {
@@ -20,6 +20,8 @@ pub(crate) struct Node {
     pub(crate) disk: RefCell<Disk>,
     /// A fault decides when the node starts and stops.
     pub(crate) is_held: Cell<bool>,
+    /// The wall-clock time of its latest start, in milliseconds.
+    pub(crate) started_at: Cell<i64>,
     running: RefCell<Option<Running>>,
 }
 
@@ -37,6 +39,7 @@ impl Node {
             settings: RefCell::new(settings),
             disk: RefCell::new(Disk::new()),
             is_held: Cell::new(false),
+            started_at: Cell::new(0),
             running: RefCell::new(None),
         }
     }
@@ -51,11 +54,13 @@ impl Node {
             return;
         }
         info!("node {} starts", self.id);
+        self.started_at.set(client::now_ms());
         alarms::end(self.machine, &Cause::Errors);
         let settings = self.settings.borrow();
         let pairs: Vec<_> = settings.iter().map(|(key, value)| (key.as_str(), value.as_str())).collect();
         let config = Config::from_pairs(&pairs).unwrap_or_else(|errors| panic!("{errors}"));
         let (stop, exit) = (CancellationToken::new(), Arc::new(OnceLock::new()));
+        disk::remember(self.id, &self.disk.borrow());
         let fs = Arc::new(self.disk.borrow().clone());
         let embedding = Embedding { ready: mpsc::channel().0, stop: stop.clone(), fs: Some(fs) };
         let result = Arc::clone(&exit);
@@ -93,9 +98,9 @@ impl Node {
         self.machine.power_off();
         self.running.take();
         let before = self.disk.replace_with(|disk| disk.after_power_cut());
-        for log in self.disk.borrow().torn_copies(&before) {
-            info!("node {} has a torn write in {log}, which still counts as a copy", self.id);
-            alarms::expect(self.machine, Cause::Damage(Some(log)));
+        for (log, offset) in self.disk.borrow().torn_copies(&before) {
+            info!("node {} has a torn write at {offset} in {log}, which still counts as a copy", self.id);
+            alarms::expect(self.machine, Cause::TornCopy(log, offset.0));
         }
     }
 

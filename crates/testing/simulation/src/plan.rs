@@ -138,6 +138,14 @@ impl Plan {
         }
     }
 
+    /// Returns the plan of a calm run, with one broker or three.
+    pub(crate) fn of_calm_run(is_single: bool) -> Self {
+        let mut plan = Self::of_twins(if is_single { 0 } else { 2 });
+        plan.is_tiered = false;
+        plan.tuning.extend(settings(&[("offsets.retention.check.interval.ms", "2000")]));
+        plan
+    }
+
     /// Returns the plan of a small cluster with the same tuning, for mirrors.
     pub(crate) fn second_cluster(&self) -> Self {
         let brokers: Vec<i32> = pick(&[11..=11, 11..=13]).collect();

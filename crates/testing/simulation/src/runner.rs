@@ -3,10 +3,14 @@
 use std::fs::File;
 use std::process::Command;
 
+use crate::faults::{STRIKE, Strikes};
 use crate::history::{self, FAILED, MARK, PASSED};
 
 const CHILD_SEED: &str = "OTTLA_SIMULATED_SEED";
 const TWIN: &str = "TWIN";
+const STRIKES: &str = "STRIKES";
+/// One seed in this many is a calm run.
+const CALM_RARITY: u64 = 16;
 /// Lines of the history that a failure shows.
 const SHOWN_LINES: usize = 60;
 /// CPU seconds after which a run counts as an endless loop.
@@ -39,6 +43,7 @@ impl Scenario {
 pub(crate) struct Run {
     scenario: Scenario,
     pub(crate) seed: u64,
+    strikes: Strikes,
     pub(crate) history: String,
 }
 
@@ -48,6 +53,10 @@ impl Run {
     }
 
     pub(crate) fn with(scenario: Scenario, seed: u64) -> Self {
+        Self::with_strikes(scenario, seed, Strikes::ALL)
+    }
+
+    pub(crate) fn with_strikes(scenario: Scenario, seed: u64, strikes: Strikes) -> Self {
         let mut command = Command::new("/bin/sh");
         // The program is passed as a descriptor, because the length of its path would shift memory addresses.
         command.args(["-c", &format!("ulimit -t {CPU_SECONDS_MAX}; exec /proc/self/fd/0 --list 2>&1")]);
@@ -61,12 +70,36 @@ impl Run {
         // By default, the allocator's addresses depend on the number of CPUs.
         command.env("MALLOC_ARENA_MAX", "1");
         command.envs(switches(scenario));
+        // It always has the same length, for the same reason.
+        command.env(STRIKES, format!("{:016x}", strikes.0));
         let output = virtual_os::without_address_randomization(&mut command).output().unwrap();
         let mut history = String::from_utf8_lossy(&output.stdout).into_owned();
         if !output.status.success() && !history.contains(FAILED) {
             history += &format!("\n{FAILED}the process ended with {}\n", output.status);
         }
-        Self { scenario, seed, history }
+        Self { scenario, seed, strikes, history }
+    }
+
+    /// Leaves out the strikes without which this run still fails, the latest first. Returns the shortest run.
+    pub(crate) fn shrink(mut self) -> Self {
+        let numbers = self.strike_lines().filter_map(|line| line.split_once(':')?.0.parse::<u32>().ok());
+        let struck = Strikes(numbers.fold(0, |bits, number| bits | 1 << number));
+        let unused = Self::with_strikes(self.scenario, self.seed, struck);
+        if unused.verdict().is_err() {
+            self = unused;
+        }
+        for number in struck.numbers().rev() {
+            let shorter = Self::with_strikes(self.scenario, self.seed, self.strikes.without(number));
+            if shorter.verdict().is_err() {
+                self = shorter;
+            }
+        }
+        self
+    }
+
+    /// Returns the strikes that were carried out, each with its number first.
+    pub(crate) fn strike_lines(&self) -> impl Iterator<Item = &str> {
+        self.history.lines().filter_map(|line| line.split_once(" INFO  ")?.1.strip_prefix(STRIKE))
     }
 
     /// Returns the simulated seconds, or the violation.
@@ -94,8 +127,22 @@ impl Run {
         let profile = if cfg!(debug_assertions) { "" } else { " --release" };
         let switches: String =
             switches(self.scenario).map(|(name, value)| format!("{name}={value} ")).collect();
-        format!("{switches}SEED={} cargo test{profile} -p simulation one_seed -- --nocapture", self.seed)
+        let strikes = if self.strikes == Strikes::ALL {
+            String::new()
+        } else {
+            format!("{STRIKES}={:x} ", self.strikes.0)
+        };
+        format!(
+            "{switches}{strikes}SEED={} cargo test{profile} -p simulation one_seed -- --nocapture",
+            self.seed
+        )
     }
+}
+
+/// Returns the strikes that the variable `STRIKES` selects.
+pub(crate) fn strikes_from_env() -> Strikes {
+    let parse = |text: String| u64::from_str_radix(&text, 16).expect("STRIKES is a hexadecimal number");
+    std::env::var(STRIKES).map_or(Strikes::ALL, |text| Strikes(parse(text)))
 }
 
 /// Returns the environment variables that change a seed's run. `BUGS` names those that `tests/bugs/switches.py` has put behind switches.
@@ -117,10 +164,14 @@ fn child() {
         1,
         "another thread may shift addresses"
     );
-    let (seed, scenario) = (seed.parse().unwrap(), Scenario::from_env());
+    let seed: u64 = seed.parse().unwrap();
+    let scenario = Scenario::from_env();
+    let strikes = strikes_from_env();
+    storage::log::set_deep_checks(true);
     virtual_os::run(seed, move || {
         match scenario {
-            Scenario::Faults => crate::scenario::run(seed),
+            Scenario::Faults if seed % CALM_RARITY == CALM_RARITY - 1 => crate::calm::run(seed, strikes),
+            Scenario::Faults => crate::scenario::run(seed, strikes),
             twin => crate::twins::run(seed, twin == Scenario::RestartedTwin),
         }
         history::pass()

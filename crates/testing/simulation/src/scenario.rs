@@ -6,34 +6,39 @@ use std::time::Duration;
 use client::Topics;
 use client::admin::partitions;
 use futures_util::future::join_all;
+use model::BrokerId;
 use tokio::task::{LocalSet, spawn_local};
 use tokio::time::timeout;
 use tracing::info;
 
+use crate::alarms::Cause;
+use crate::faults::{Script, Strikes};
 use crate::focus::Focus;
 use crate::nodes::{Node, restart_nodes};
 use crate::plan::Plan;
 use crate::random::{one_in, pause, pick};
 use crate::world::{Phase, World};
 use crate::{
-    alarms, availability, clocks, convergence, faults, lookups, reassignments, rehearsals, restore, workloads,
+    alarms, availability, clocks, convergence, faults, history, lookups, reassignments, rehearsals, restore,
+    workloads,
 };
 
 /// Limit for each step that follows the faults, or precedes them.
 const STEP_TIME_MAX: Duration = Duration::from_secs(400);
 
-pub(crate) fn run(seed: u64) {
+pub(crate) fn run(seed: u64, strikes: Strikes) {
     virtual_os::set_preemption(pick(&[0, 10, 100]));
     let world = Rc::new(World::new(Plan::new(seed)));
+    let script = Script::draw(seed, &world.plan, strikes);
     info!("{:?}", world.plan);
     if one_in(3) {
         world.nodes.iter().for_each(clocks::skew);
     }
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-    LocalSet::new().block_on(&runtime, play(world));
+    LocalSet::new().block_on(&runtime, play(world, &script));
 }
 
-async fn play(world: Rc<World>) {
+async fn play(world: Rc<World>, script: &Script) {
     let supervised = Rc::clone(&world);
     spawn_local(async move { restart_nodes(&supervised.nodes).await });
     let workloads = step("the setup", async {
@@ -50,7 +55,7 @@ async fn play(world: Rc<World>) {
         match world.plan.focus {
             Focus::Availability => Box::pin(availability::check(&world)).await,
             Focus::Reassignments => reassignments::check(&world).await,
-            _ => faults::inject(&world).await,
+            _ => faults::inject(&world, script).await,
         }
     };
     let is_frequent = world.plan.focus == Focus::Deletions || world.plan.focus.allows_one_in(2);
@@ -98,11 +103,16 @@ async fn revive_partitions(world: Rc<World>) {
         for topic in &metadata.topics {
             let is_new = is_new(&topic.name);
             for partition in topic.partitions.iter().filter(|partition| partition.leader.is_none()) {
-                // Without eligible leader replicas, or after a change of that feature, no replica may be known to be complete.
-                // The ISR then keeps its last member, even if that has lost its disk.
-                let lacks_candidates =
-                    world.toggles_features.get() && (partition.isr.is_empty() || world.has_lost_disk.get());
-                if lacks_candidates || is_new && world.has_lost_disk.get() {
+                let has_lost_files = |id: &BrokerId| {
+                    let loses_files =
+                        |it: &Cause| matches!(it, Cause::Lost | Cause::Copied | Cause::Damage(_));
+                    alarms::is_excused(world.node(id.0).machine, Duration::ZERO, loses_files)
+                };
+                // A change of that feature erases the last known leader. While it is off, the ISR keeps its last member, even if that
+                // has lost its disk.
+                let lacks_candidates = history::contains("eligible.leader.replicas.version is set to")
+                    && partition.isr.iter().all(has_lost_files);
+                if lacks_candidates || is_new && partition.replicas.iter().any(has_lost_files) {
                     to_elect.push((topic.name.to_string(), partition.index));
                 }
                 lacks_files |= is_new && alarms::is_uncertain(&topic.name, partition.index);

@@ -5,8 +5,9 @@ use std::sync::{Arc, mpsc};
 use std::thread;
 use std::time::{Duration, Instant};
 
+use crate::faults::Strikes;
 use crate::marks::Marks;
-use crate::runner::{Run, Scenario};
+use crate::runner::{Run, Scenario, strikes_from_env};
 use crate::twins;
 
 fn number(variable: &str) -> Option<u64> {
@@ -18,6 +19,21 @@ fn number(variable: &str) -> Option<u64> {
 #[test]
 fn fixed_seeds_pass() {
     (1..=3).for_each(|seed| Run::of(seed).assert_passed());
+}
+
+/// The shrunk runs that once failed: a seed, and its `STRIKES`.
+const KEPT: &[(u64, Strikes)] = &[];
+
+#[test]
+fn kept_scripts_pass() {
+    for (seed, strikes) in KEPT {
+        Run::with_strikes(Scenario::Faults, *seed, *strikes).assert_passed();
+    }
+}
+
+#[test]
+fn calm_runs_pass() {
+    [15, 31].into_iter().for_each(|seed| Run::of(seed).assert_passed());
 }
 
 #[test]
@@ -44,9 +60,20 @@ fn twins_of_a_single_node_agree() {
 /// Prints the history of `SEED`, if that is set.
 #[test]
 fn one_seed() {
-    let Some(run) = number("SEED").map(|seed| Run::with(Scenario::from_env(), seed)) else { return };
+    let Some(seed) = number("SEED") else { return };
+    let run = Run::with_strikes(Scenario::from_env(), seed, strikes_from_env());
     run.events().for_each(|line| println!("{line}"));
     run.verdict().unwrap_or_else(|violation| panic!("{violation}"));
+}
+
+/// Prints the fewest strikes with which `SEED` still fails, if that is set.
+#[test]
+fn shrink_seed() {
+    let Some(run) = number("SEED").map(Run::of) else { return };
+    assert!(run.verdict().is_err(), "the seed passes");
+    let run = run.shrink();
+    run.strike_lines().for_each(|line| println!("{line}"));
+    println!("{}\n    {}", run.verdict().unwrap_err(), run.command());
 }
 
 /// Runs new seeds on all CPUs for `FOR_SECONDS`, if that is set, or until `FAILURES` have failed. They begin at `FIRST_SEED`, or at a random one.

@@ -70,7 +70,7 @@ async fn interrupt(nodes: &[&Node]) {
 }
 
 /// Starts the nodes that are down, and waits until all replicas are in sync. It asks only for metadata, which opens no log.
-async fn start_all(world: &World) {
+pub(crate) async fn start_all(world: &World) {
     world.nodes.iter().for_each(Node::start);
     for broker in &world.plan.brokers {
         let is_in_sync = async || {

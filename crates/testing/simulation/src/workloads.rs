@@ -30,6 +30,7 @@ use crate::focus::Focus::*;
 use crate::plan::Quorum;
 use crate::random::{one_in, pick};
 use crate::world::World;
+pub(crate) use records::new_identity;
 
 pub(crate) type Workload = LocalBoxFuture<'static, FinalCheck>;
 /// Runs once the cluster has converged, and all ledgers are checked.

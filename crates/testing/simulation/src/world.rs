@@ -41,8 +41,6 @@ pub(crate) struct World {
     pub(crate) has_damaged_file: Cell<bool>,
     /// A workload has a checked partition with fewer than three replicas.
     pub(crate) has_few_replicas: Cell<bool>,
-    /// A workload switches features off and on, including eligible leader replicas.
-    pub(crate) toggles_features: Cell<bool>,
     /// A workload undeletes deleted topics, whose files a full disk would remove.
     pub(crate) undeletes_topics: Cell<bool>,
     /// The topics that it has tried to delete.
@@ -84,7 +82,6 @@ impl World {
             is_disk_loss_claimed: Cell::new(false),
             has_damaged_file: Cell::new(false),
             has_few_replicas: Cell::new(false),
-            toggles_features: Cell::new(false),
             undeletes_topics: Cell::new(false),
             deleted_topics: RefCell::default(),
             keeps_topics_deleted: Cell::new(false),

@@ -25,7 +25,6 @@ const OPTIONAL: [(&str, i16); 3] =
     [("transaction.version", 2), ("group.version", 1), ("eligible.leader.replicas.version", 1)];
 
 pub(super) async fn prepare(world: Rc<World>) -> Workload {
-    world.toggles_features.set(true);
     let next_level = world.client().retry(metadata_version).await + 1;
     Box::pin(async move {
         let upgraded = RefCell::default();

@@ -285,7 +285,7 @@ fn is_out_of_order(error: &ClientError) -> bool {
     error.code() == Some(ErrorCode::OutOfOrderSequenceNumber)
 }
 
-pub(super) async fn new_identity(client: &Client) -> Identity {
+pub(crate) async fn new_identity(client: &Client) -> Identity {
     let request = InitProducerIdRequest { transactional_id: None, ..Default::default() };
     let init = async |cluster: &Cluster| {
         let response = cluster.send_any(&request).await?;
