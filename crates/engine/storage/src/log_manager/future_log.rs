@@ -236,6 +236,10 @@ impl LogManager {
             let (path, id) = (future.path.clone(), future.partition.clone());
             let fs = future.dir.fs_of_log(&id);
             let mut copy = Log::open_copy(fs, path, id, topic_id, config.clone(), hint, now)?;
+            // If every record was deleted, no append creates the files that identify the log.
+            if copy.segment_count() == 0 && copy.log_end_offset() > Offset(0) {
+                copy.truncate_fully_and_start_at(copy.log_end_offset(), now)?;
+            }
             copy.restore_topic_id()?;
             Ok(copy)
         };
@@ -279,6 +283,10 @@ impl LogManager {
         let Some(name) = replaced_dir_name(path) else { return };
         // This name does not signal a completed move: it would only do so in a different log directory.
         let deleted = dir.path().join(name);
+        // Without its topic ID, no undelete takes the incomplete copy for the log.
+        if self.fs.remove_file(&path.join(PARTITION_METADATA)).is_ok() {
+            drop(self.fs.sync_dir(path));
+        }
         match rename_or_remove(&*self.fs, path, &deleted) {
             Ok(true) => self.deleted.add_log(deleted),
             Ok(false) => {}
