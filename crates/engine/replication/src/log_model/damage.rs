@@ -25,6 +25,7 @@ use super::world::{Divergence, Promise, World};
 
 const REPAIR_ROUNDS_MAX: usize = 8;
 
+#[derive(Default)]
 pub(super) struct Harmed {
     /// After this offset, a recovery may take the damage for a torn write.
     pub(super) promised_end: i64,
@@ -275,6 +276,10 @@ pub(super) fn files(fs: &SimFs, dir: &Path) -> Vec<PathBuf> {
 /// No checksum covers a batch's base offset and leader epoch. Only the checkpoints confirm them, up to the `recovery_point`.
 fn is_detectable(fs: &SimFs, path: &Path, harm: Harm, recovery_point: i64) -> bool {
     let Harm::FlippedBit(bit) = harm else { return true };
+    // The checkpointed digest covers only the epochs below the recovery point.
+    if recovery_point == 0 && path.ends_with("leader-epoch-checkpoint") {
+        return false;
+    }
     let bytes = read_file(fs, path);
     let mut position = usize::from(bit / 8) % bytes.len();
     let batches = Batches::new(&bytes).map_while(Result::ok);

@@ -144,6 +144,14 @@ impl Replica {
         assert!(start >= promise.start.min(end), "the log starts at {start}, not {}", promise.start);
     }
 
+    /// An undeleted log is opened as if it were in sync. On a follower that lagged, a torn write below the high watermark then
+    /// counts as damage, and is repaired.
+    pub(super) fn is_torn_by_undelete(&self, promise: Promise) -> bool {
+        let damage = self.lock().damage();
+        let is_unpromised = damage.first().is_some_and(|it| it.from.0 >= promise.end);
+        promise.may_be_deleted && promise.redundancy == Redundancy::OutOfSync && is_unpromised
+    }
+
     /// Returns the disk after a stop. After a clean one, the replica must restart.
     pub(super) fn stop(&mut self, stop: Stop) -> SimFs {
         if stop == Stop::Clean {
@@ -220,7 +228,8 @@ impl Replica {
         }
         let mut rounds = 0..1_000;
         while !round()?.is_complete {
-            rounds.next().expect("the move makes no progress");
+            // A batch with a damaged leader epoch is copied and truncated again until the scrub finds it.
+            rounds.next().ok_or("the move makes no progress")?;
         }
         self.log = self.logs.replace_by_future(&partition(), config.clone(), now)?;
         Ok(())

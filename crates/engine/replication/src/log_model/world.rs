@@ -303,7 +303,9 @@ impl World {
             Ok(replica) => {
                 replica.check_promise(promise);
                 let diverges_at = diverges_at.into_iter().chain(self.old_batch_of(&replica, promise)).min();
-                View { log: &replica.log, diverges_at, ..self.view(role) }.check();
+                let view = self.view(role);
+                let is_harmed = view.is_harmed || replica.is_torn_by_undelete(promise);
+                View { log: &replica.log, diverges_at, is_harmed, ..view }.check();
             }
             Err(error) => assert!(self.nodes[role as usize].harmed.is_some(), "{role:?}: {error}"),
         }
@@ -335,6 +337,9 @@ impl World {
                     if node.diverges_at().is_none_or(|known| at < known) {
                         node.divergence = Some(Divergence { at, history: None });
                     }
+                }
+                if replica.is_torn_by_undelete(promise) {
+                    self.node(role).harmed.get_or_insert_default();
                 }
                 self.node(role).replica = replica;
                 self.rejoin(role);

@@ -434,10 +434,9 @@ impl Log {
         !later.is_empty() || self.must_roll(first, bytes as u64, now).unwrap_or(false)
     }
 
-    /// Returns whether the log may roll. A fully durable log needs no checkpoint entry, since nothing can be
-    /// lost.
+    /// Returns whether the log may roll. Without a checkpoint entry, recovery would take a torn or lost segment for a compacted one.
     pub(super) fn may_roll(&self) -> bool {
-        self.is_checkpointed || self.durability.recovery_point() == self.log_end_offset
+        self.is_checkpointed
     }
 
     /// Returns whether the batches fit the format's limits in the active segment, regardless of its

@@ -122,7 +122,7 @@ impl Log {
         if is_leader && self.config.cleanup_policy.delete {
             expired.add(self.delete_expired(high_watermark, now)?);
         }
-        if self.is_active_segment_deleted() {
+        if self.is_active_segment_deleted() && self.may_roll() {
             self.roll(self.log_end_offset, now)?;
         }
         Ok(expired)

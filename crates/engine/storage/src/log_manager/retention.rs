@@ -81,6 +81,8 @@ impl LogManager {
             while log.responds() {
                 // If all records have expired, the log rolls and keeps the old segment's files open until they are synced.
                 self.release_descriptors();
+                // A failure is reported with the directory, and only delays that roll.
+                drop(self.note_in_checkpoints(&log));
                 let expired = log.enforce_retention(&|| leads(&partition), now);
                 pass.expired.add(expired);
                 if expired.segments() < SEGMENTS_PER_STEP as u64 {

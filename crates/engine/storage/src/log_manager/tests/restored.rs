@@ -35,6 +35,7 @@ fn open_log(logs: &LogManager, redundancy: Redundancy) -> Result<Arc<ManagedLog>
 /// Appends up to `end`, flushes and writes the checkpoints. A record's timestamp and producer sequence are its offset.
 fn append_until(fs: &SimFs, logs: &LogManager, end: i64) {
     let managed = open_log(logs, Redundancy::OnlyReplica).unwrap();
+    logs.note_in_checkpoints(&managed).unwrap();
     let mut log = managed.lock().unwrap();
     for offset in log.log_end_offset().0..end {
         let producer = Some((4, 0, offset as i32));
