@@ -199,3 +199,77 @@ fn in_sync_replica_that_lost_journaled_records_stays_offline() {
     }
     assert!(refused > 0);
 }
+
+#[test]
+fn retention_rolls_a_new_log_only_after_its_first_checkpoint() {
+    run(
+        Topic { policy: Compact, timestamps: Ordered, segment_bytes: 200 },
+        &[
+            write(1, true, 110),
+            Settle,
+            write(0, false, 155),
+            Commit { alone: true },
+            Set(Policy(Delete)),
+            Probe(Leader, 1),
+            Pass(86_400_001),
+            Retention(Leader),
+        ],
+    );
+}
+
+#[test]
+fn an_undelete_ignores_the_copy_of_an_unfinished_move() {
+    run(
+        Topic { policy: Tiered, timestamps: Unordered, segment_bytes: 200 },
+        &[
+            write(0, true, 140),
+            Copy(Leader),
+            Failover,
+            Fetch(1),
+            Failover,
+            DeleteAndUndelete(Leader, Some(PowerCut(60))),
+        ],
+    );
+    run(
+        Topic { policy: CompactAndDelete, timestamps: Missing, segment_bytes: 200 },
+        &[
+            write(3, true, 201),
+            Copy(Leader),
+            StopWithin(Leader, PowerCut(139), 3),
+            Commit { alone: true },
+            DeleteAndUndelete(Leader, Some(Clean)),
+        ],
+    );
+}
+
+#[test]
+fn a_moved_log_without_records_can_be_undeleted() {
+    run(
+        Topic { policy: Compact, timestamps: Unordered, segment_bytes: 200 },
+        &[
+            write(0, false, 221),
+            Commit { alone: true },
+            DeleteRecords(202),
+            Fetch(300),
+            Move(Follower),
+            DeleteAndUndelete(Follower, Some(Kill)),
+        ],
+    );
+}
+
+#[test]
+fn a_lagging_follower_can_be_undeleted_after_a_power_cut() {
+    run(
+        Topic { policy: Compact, timestamps: Ordered, segment_bytes: 200 },
+        &[
+            write(0, false, 75),
+            Settle,
+            End(0),
+            write(4, false, 131),
+            Commit { alone: true },
+            Fetch(300),
+            Fetch(300),
+            DeleteAndUndelete(Follower, Some(PowerCut(39))),
+        ],
+    );
+}

@@ -159,3 +159,36 @@ fn a_transaction_stays_open_if_the_segment_with_its_batch_is_lost() {
     world.step(damage(&world, Follower, Some(Kill), "06.log", SegmentRemoved));
     world.step(Settle);
 }
+
+#[test]
+fn a_log_that_recovery_has_synced_rolls_only_after_its_first_checkpoint() {
+    run(
+        Topic { policy: Compact, timestamps: Ordered, segment_bytes: 1000 },
+        &[
+            RefuseWithin(Leader, 7),
+            write(0, false, 246),
+            StopWithin(Leader, PowerCut(186), 3),
+            write(4, false, 25),
+            write(3, false, 25),
+            BeginFlush(Leader),
+            write(2, false, 187),
+            Settle,
+            write(3, false, 146),
+            write(2, false, 158),
+            write(2, false, 249),
+            write(3, true, 115),
+            write(3, false, 145),
+            write(3, true, 33),
+            Scrub(Leader),
+            write(2, false, 229),
+            End(2),
+            write(2, false, 110),
+            StopWithin(Leader, PowerCut(197), 3),
+            write(3, false, 32),
+            End(2),
+            StopWithin(Leader, PowerCut(104), 1),
+            Damage { role: Leader, stop: None, file: 898, harm: Cut(0) },
+            Copy(Leader),
+        ],
+    );
+}
