@@ -22,6 +22,12 @@ impl Recovery<'_> {
         let first = segments.first().map_or(Offset(0), |first| first.base_offset);
         let log_start_offset = self.plan.log_start_offset.unwrap_or(first).max(first).min(log_end_offset);
         let (snapshot_offset, producers) = self.load_producers(&segments, files)?;
+        // The walk skipped everything before the last index entry.
+        if self.plan.method == Method::Resume {
+            let tail = scan_tail(&segments, self.plan.synced_below())?;
+            self.gaps = tail.gaps;
+            self.verify_recent_aborts(&segments, tail.has_marker)?;
+        }
         if self.plan.method != Method::Reopen {
             epochs = with_earlier_epochs(epochs, &segments, log_start_offset)?;
         }
@@ -41,13 +47,9 @@ impl Recovery<'_> {
         let sealed = segments.len().saturating_sub(1);
         let bases = segments.iter().map(|segment| segment.base_offset);
         let ends: Vec<Offset> = bases.skip(1).chain([log_end_offset]).collect();
-        match self.plan.method {
-            Method::VerifyTail | Method::Rebuild if !self.plan.has_mixed_ages => {
-                self.rewrite_unflushed(&segments, &ends)?;
-            }
-            // The walk skipped everything before the last index entry.
-            Method::Resume => self.gaps = find_gaps(&segments, self.plan.synced_below())?,
-            _ => {}
+        let is_verified = matches!(self.plan.method, Method::VerifyTail | Method::Rebuild);
+        if is_verified && !self.plan.has_mixed_ages {
+            self.rewrite_unflushed(&segments, &ends)?;
         }
         for (index, segment) in (0..).zip(&mut segments) {
             let is_unflushed = ends.get(index).is_some_and(|end| *end >= self.plan.synced_below());
@@ -65,9 +67,7 @@ impl Recovery<'_> {
         }
         // With the other methods no write was lost, and the scan from the last index entry has seen all
         // timestamps that the time index lacks.
-        if let Some(active) =
-            segments.last_mut().filter(|_| matches!(self.plan.method, Method::VerifyTail | Method::Rebuild))
-        {
+        if let Some(active) = segments.last_mut().filter(|_| is_verified) {
             self.scanned.extend(active.complete_time_index()?);
         }
         let is_clean = self.plan.method == Method::Reopen;
@@ -109,17 +109,24 @@ impl Recovery<'_> {
     }
 }
 
-/// Finds the gaps above `recovery_point` by reading the batch headers from there on.
-fn find_gaps(segments: &[Segment], recovery_point: Offset) -> Result<Option<PendingGaps>, StorageError> {
+/// What the batches after the recovery point include.
+#[derive(Default)]
+struct Tail {
+    gaps: Option<PendingGaps>,
+    has_marker: bool,
+}
+
+/// Reads the batch headers from `recovery_point` on.
+fn scan_tail(segments: &[Segment], recovery_point: Offset) -> Result<Tail, StorageError> {
     let first = segments.partition_point(|segment| segment.base_offset <= recovery_point).saturating_sub(1);
     let segments = segments.get(first..).unwrap_or_default();
     let mut end = segments.first().map_or(recovery_point, |first| first.base_offset.max(recovery_point));
-    let mut gaps = None;
+    let mut tail = Tail::default();
     for segment in segments {
         let Some(start) = segment.find(end)? else {
             // A roll after a gap, killed before its first batch was written.
             if segment.base_offset > end {
-                PendingGaps::extend(&mut gaps, end, segment.base_offset);
+                PendingGaps::extend(&mut tail.gaps, end, segment.base_offset);
                 end = segment.base_offset;
             }
             continue;
@@ -127,9 +134,10 @@ fn find_gaps(segments: &[Segment], recovery_point: Offset) -> Result<Option<Pend
         let (file, path) = (segment.file()?, segment.path());
         let mut scan = segment.scan(&*file, &path, start.position, segment.size);
         while let Some((_, header)) = scan.next()? {
-            PendingGaps::add(&mut gaps, end, &header);
+            PendingGaps::add(&mut tail.gaps, end, &header);
+            tail.has_marker |= header.attributes.is_control();
             end = header.next_offset();
         }
     }
-    Ok(gaps)
+    Ok(tail)
 }

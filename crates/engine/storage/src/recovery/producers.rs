@@ -79,9 +79,6 @@ impl Recovery<'_> {
             }
         }
         self.index_aborted(segments, &replay(segments, from, end, &mut producers, Appended::By(self.now))?)?;
-        if self.plan.method == Method::Resume && self.plan.synced_below() < end {
-            self.verify_recent_aborts(segments, &producers)?;
-        }
         Ok((snapshot_offset, producers))
     }
 
@@ -142,20 +139,23 @@ impl Recovery<'_> {
     }
 
     /// Compares the index entries after the recovery point with the batches, and rewrites them if they differ. No digest covers them, and
-    /// the process may have died between writing a marker and its entry. `producers` is the state at the end of the log.
-    fn verify_recent_aborts(
+    /// the process may have died between writing a marker and its entry, or in a recovery that had reset the index.
+    pub(super) fn verify_recent_aborts(
         &mut self,
         segments: &[Segment],
-        producers: &ProducerState,
+        has_recent_marker: bool,
     ) -> Result<(), StorageError> {
         let start = self.plan.synced_below();
+        if start >= self.report.log_end_offset {
+            return Ok(());
+        }
         let recent = &segments[segments.partition_point(|it| it.base_offset <= start).saturating_sub(1)..];
         let mut indexed = Vec::new();
         for segment in recent {
             segment.txn_index.find(start, Offset(i64::MAX), &mut indexed)?;
         }
         // A log without transactions is spared the replay.
-        if indexed.is_empty() && producers.entries().all(|it| it.coordinator_epoch < 0) {
+        if indexed.is_empty() && !has_recent_marker {
             return Ok(());
         }
         let (from, mut producers) = load_snapshot_up_to(self.location, start)?;

@@ -273,3 +273,21 @@ fn a_lagging_follower_can_be_undeleted_after_a_power_cut() {
         ],
     );
 }
+
+#[test]
+fn a_kill_during_a_recovery_keeps_the_abort_of_an_expired_producer() {
+    run(
+        Topic { policy: Compact, timestamps: Unordered, segment_bytes: 400 },
+        &[
+            write(0, false, 198),
+            write(1, true, 144),
+            End(1),
+            write(3, true, 195),
+            End(0),
+            write(4, true, 138),
+            Pass(8 * DAY_MS),
+            Probe(Leader, 1),
+            DeleteAndUndelete(Leader, Some(Kill)),
+        ],
+    );
+}
