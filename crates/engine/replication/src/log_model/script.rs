@@ -8,7 +8,8 @@ pub(super) const MINUTE_MS: i64 = 60_000;
 pub(super) const DAY_MS: i64 = 24 * 60 * MINUTE_MS;
 /// Producers below this number are transactional, the next one is idempotent, and any other has no id.
 pub(super) const TRANSACTIONAL: i64 = 3;
-const STEPS: usize = 150;
+const STEPS: usize = 130;
+const EPISODES_MAX: usize = 4;
 
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Topic {
@@ -179,15 +180,12 @@ pub(super) enum Step {
 /// The weight of each kind of step, and how to draw one.
 type Kind = (u32, fn(&mut StdRng) -> Step);
 
-const ALWAYS: [Kind; 3] = [
-    (30, |rng| Step::Write { producer: rng.random_range(0..5), commits: rng.random(), dice: rng.random() }),
-    (12, |rng| Step::End(rng.random_range(0..TRANSACTIONAL))),
-    (3, |_| Step::Settle),
-];
+const ALWAYS: [Kind; 3] =
+    [(30, write), (12, |rng| Step::End(rng.random_range(0..TRANSACTIONAL))), (3, |_| Step::Settle)];
 
 /// Each seed leaves some of these out and favours others, so that rare combinations occur.
 const SOMETIMES: [Kind; 36] = [
-    (3, |rng| Step::Retry { producer: rng.random_range(0..=TRANSACTIONAL), back: rng.random_range(0..5) }),
+    (3, retry),
     (6, |rng| Step::Flush(role(rng))),
     (8, |rng| Step::Fetch(pick(rng, &[1, 300, 100_000]))),
     (4, |_| Step::Commit { alone: false }),
@@ -211,16 +209,13 @@ const SOMETIMES: [Kind; 36] = [
     (3, |rng| Step::RefuseWithin(role(rng), changes(rng))),
     (1, |rng| Step::Probe(role(rng), 1)),
     (4, |rng| {
-        let stop = rng.random::<bool>().then(|| stop(rng));
-        Step::Damage { role: role(rng), stop, file: rng.random_range(0..1_000), harm: harm(rng) }
+        let role = role(rng);
+        damage(rng, role)
     }),
     (4, |rng| Step::Scrub(role(rng))),
     (1, |rng| Step::Misread(role(rng), rng.random(), rng.random_range(0..3))),
     (2, |_| Step::Repair),
-    (3, |rng| {
-        let snapshot = BackupKind::VolumeSnapshot(rng.random());
-        Step::Backup(role(rng), pick(rng, &[BackupKind::Atomic, BackupKind::Interrupted, snapshot]))
-    }),
+    (3, |rng| Step::Backup(role(rng), backup_kind(rng))),
     (2, |rng| Step::Restore { has_leader: rng.random() }),
     (1, |rng| Step::Zombie(rng.random_range(0..TRANSACTIONAL))),
     (2, |rng| Step::WriteElsewhere(role(rng))),
@@ -229,6 +224,40 @@ const SOMETIMES: [Kind; 36] = [
     (2, |rng| Step::SetDuringCompaction(role(rng), setting(rng), rng.random_range(0..4))),
     (1, |rng| Step::DeleteAndUndelete(role(rng), rng.random::<bool>().then(|| stop(rng)))),
     (1, |_| Step::Reassign),
+];
+
+/// Chains of steps that belong to one story, such as a backup and its restore. Independent draws would rarely line them up.
+const EPISODES: [fn(&mut StdRng) -> Vec<Step>; 3] = [
+    // The leader carries on alone, and is then lost.
+    |rng| {
+        let mut steps = vec![write(rng), write(rng), Step::Commit { alone: true }];
+        steps.extend([Step::DeleteRecords(pick(rng, &[200, 255])), Step::Copy(Role::Leader)]);
+        steps.push(Step::UncleanElection);
+        steps.extend((0..rng.random_range(1..8)).map(|_| write(rng)));
+        steps.extend([Step::Settle, Step::Move(Role::Follower)]);
+        steps
+    },
+    // A backup of a busy follower is restored before anything else happens to it.
+    |rng| {
+        let mut steps = vec![Step::Settle, Step::Maintain(Role::Follower)];
+        for _ in 0..rng.random_range(1..4) {
+            steps.extend([write(rng), Step::Settle]);
+        }
+        steps.extend([write(rng), Step::Fetch(100_000), Step::Backup(Role::Follower, backup_kind(rng))]);
+        steps.extend((0..rng.random_range(0..6)).map(|_| write(rng)));
+        steps.extend([Step::Settle, Step::Restore { has_leader: rng.random() }]);
+        steps
+    },
+    // A file is damaged, and the node carries on for a while before the repair.
+    |rng| {
+        let role = role(rng);
+        let mut steps = vec![Step::Settle, damage(rng, role), Step::Scrub(role)];
+        for _ in 0..3 {
+            let others = [retry(rng), Step::Retention(role), Step::Restart(role, stop(rng))];
+            steps.push(pick(rng, &others));
+        }
+        steps
+    },
 ];
 
 pub(super) fn draw(seed: u64) -> (Topic, Vec<Step>) {
@@ -241,7 +270,31 @@ pub(super) fn draw(seed: u64) -> (Topic, Vec<Step>) {
     let weighted = SOMETIMES.map(|(weight, draw)| (weight * pick(rng, &[0, 0, 1, 1, 3]), draw));
     let kinds = [&weighted[..], &ALWAYS].concat();
     let mut step = || kinds.choose_weighted(rng, |(weight, _)| *weight).unwrap().1(rng);
-    (topic, (0..STEPS).map(|_| step()).chain([Step::Settle]).collect())
+    let mut steps: Vec<Step> = (0..STEPS).map(|_| step()).collect();
+    for _ in 0..rng.random_range(0..=EPISODES_MAX) {
+        let at = rng.random_range(0..steps.len());
+        steps.splice(at..at, pick(rng, &EPISODES)(rng));
+    }
+    steps.push(Step::Settle);
+    (topic, steps)
+}
+
+fn write(rng: &mut StdRng) -> Step {
+    Step::Write { producer: rng.random_range(0..5), commits: rng.random(), dice: rng.random() }
+}
+
+fn retry(rng: &mut StdRng) -> Step {
+    Step::Retry { producer: rng.random_range(0..=TRANSACTIONAL), back: rng.random_range(0..5) }
+}
+
+fn damage(rng: &mut StdRng, role: Role) -> Step {
+    let stop = rng.random::<bool>().then(|| stop(rng));
+    Step::Damage { role, stop, file: rng.random_range(0..1_000), harm: harm(rng) }
+}
+
+fn backup_kind(rng: &mut StdRng) -> BackupKind {
+    let snapshot = BackupKind::VolumeSnapshot(rng.random());
+    pick(rng, &[BackupKind::Atomic, BackupKind::Interrupted, snapshot])
 }
 
 fn pick<T: Copy>(rng: &mut StdRng, choices: &[T]) -> T {
