@@ -344,3 +344,27 @@ fn a_leftover_future_log_does_not_take_the_checkpoints_of_its_log() {
     ];
     run(Topic { policy: Delete, timestamps: Ordered, segment_bytes: 1_000 }, &steps);
 }
+
+/// The second power cut brings back the indexes of the deleted segment, but not its renamed `.log` file.
+#[test]
+fn the_indexes_of_a_deleted_tiered_segment_do_not_become_an_empty_segment() {
+    let steps = [
+        Restart(Follower, PowerCut(0)),
+        Failover,
+        write(0, false, 117),
+        write(1, true, 205),
+        write(1, true, 117),
+        write(0, false, 133),
+        write(4, true, 182),
+        End(0),
+        End(1),
+        Settle,
+        Misread(Leader, 69, 2),
+        Failover,
+        Upload,
+        StopWithin(Follower, PowerCut(8), 13),
+        Retention(Follower),
+        Restart(Follower, PowerCut(242)),
+    ];
+    run(Topic { policy: Tiered, timestamps: Missing, segment_bytes: 400 }, &steps);
+}

@@ -25,7 +25,7 @@ impl Recovery<'_> {
         segments: &mut Vec<Segment>,
         files: &Files,
     ) -> Result<(), StorageError> {
-        let start = self.plan.log_start_offset.unwrap_or(Offset(i64::MAX));
+        let start = self.local_start().unwrap_or(Offset(i64::MAX));
         let is_durable =
             |next: &Segment| start < next.base_offset && next.base_offset <= self.plan.synced_below();
         let restore = |segments: &mut Vec<Segment>, index: usize, segment: Segment| {
@@ -63,12 +63,17 @@ impl Recovery<'_> {
         }
     }
 
+    /// A tiered log starts before its first segment, and only its summary tells where that should begin.
+    fn local_start(&self) -> Option<Offset> {
+        let start = self.plan.log_start_offset?;
+        Some(self.plan.digest().map_or(start, |it| it.start.max(start)))
+    }
+
     /// If durable records before the `first` segment are missing, returns the base offset of a segment that can hold them.
     fn lost_beginning(&self, first: Offset) -> Option<Offset> {
         let start = self.plan.log_start_offset?;
-        // A tiered log starts before its first segment, and only its summary tells where that should begin.
         let is_known = self.config.tiered.is_none() || self.plan.summary.is_some();
-        let local_start = self.plan.digest().map_or(start, |it| it.start.max(start));
+        let local_start = self.local_start()?;
         let is_lost = is_known
             && self.plan.requires(local_start)
             && !self.plan.limits.at_least(local_start).allows_hole_before(first);
