@@ -31,7 +31,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
     ("schema-store", &["security", "schema-formats"]),
     ("table-format", &["config", "model", "schema-formats", "varint"]),
     ("storage", &["model", "platform", "timebase", "log-config", "supervisor"]),
-    ("remote-store", &["model", "protocol", "storage", "supervisor"]),
+    ("remote-store", &["model", "protocol", "storage", "supervisor", "transport"]),
     ("metadata", &["balancer", "config-resource", "model", "protocol", "security", "tenancy"]),
     ("security", &["model", "timebase"]),
     ("config", &["model", "config-resource", "log-config", "security"]),

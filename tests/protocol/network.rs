@@ -145,3 +145,12 @@ fn client_connections_are_closed_to_admit_brokers() {
     assert!(brokers.iter_mut().all(|broker| matches!(ask(broker), Outcome::Answer(_))));
     until("the client makes room", || matches!(ask(&mut client), Outcome::Closed));
 }
+
+#[test]
+fn a_proxy_protocol_header_is_explained() {
+    for header in [&b"PROXY TCP4 192.0.2.1 192.0.2.2 50000 9092\r\n"[..], b"\r\n\r\n\0\r\nQUIT\n\x20\0\0\0"] {
+        let broker = BrokerProcess::start(&[]);
+        broker.connect().send(header).unwrap();
+        until("the log names the header", || broker.has_logged("PROXY protocol header"));
+    }
+}

@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use rustls::pki_types::ServerName;
 use security::Certificate;
-use tokio::net::TcpStream;
 use tokio::time::timeout;
 use transport::tls::TlsStream;
 
@@ -16,10 +15,7 @@ const TIMEOUT: Duration = Duration::from_secs(5);
 pub async fn certificate(options: &ClientOptions, host: &str, port: u16) -> Option<Certificate> {
     let tls = options.security.tls.as_ref()?;
     let name = ServerName::try_from(host.to_owned()).ok()?;
-    let shaken = async {
-        let socket = TcpStream::connect((host, port)).await.ok()?;
-        TlsStream::connect(socket, tls.current(), name).await.ok()
-    };
-    let stream = timeout(TIMEOUT, shaken).await.ok()??;
+    let socket = transport::connect::connect(host, port).await.ok()?;
+    let stream = timeout(TIMEOUT, TlsStream::connect(socket, tls.current(), name)).await.ok()?.ok()?;
     Certificate::parse(&stream.peer_certificate()?)
 }

@@ -40,10 +40,11 @@ pub enum ClientError {
 pub(crate) const DEPARTED: &str = "it is no longer in the cluster";
 
 /// The beginnings of the reasons, other than system errors, for which an absent broker is unreachable.
-const ABSENCES: [&str; 5] = [
+const ABSENCES: [&str; 6] = [
     DEPARTED,
-    "timed out while connecting",
-    "failed to lookup address",
+    "timed out while",
+    "failed to look up",
+    "failed to connect to",
     "the peer closed the connection",
     "unexpected end of file",
 ];
@@ -142,7 +143,8 @@ fn rejected_settings_are_not_an_absent_broker() {
     for (reason, is_absent) in [
         ("Connection refused (os error 111)", true),
         ("TLS handshake failed: unexpected end of file", true),
-        ("failed to lookup address information: Name or service not known", true),
+        ("failed to look up a: Name or service not known", true),
+        ("failed to connect to 192.0.2.1: Connection refused (os error 111)", true),
         ("TLS handshake failed: the certificate is not from a trusted CA", false),
         ("the peer rejected the credentials: Authentication failed", false),
         ("no token in /token: No such file or directory (os error 2)", false),

@@ -103,6 +103,8 @@ tags! {
         PIPELINED = 20_007: ();
         /// In a response, the follower may pipeline its fetches. The value is the time that the request spent on the leader, in microseconds.
         MAY_PIPELINE = 20_008: u64;
+        /// In a pipelined fetch, the unacknowledged bytes of a partition from which its further records wait.
+        IN_FLIGHT_BYTES_MAX = 20_009: u64;
     }
     "a partition of the response to a pipelined Fetch" {
         /// The offset from which the records were read. The follower's log must end there.
@@ -175,6 +177,10 @@ tags! {
     "a DescribeLogDirs request" {
         DAMAGED_TOPIC = 20_001: Bytes;
         STRAYS_AFTER = 20_002: Bytes;
+    }
+    "a voter of a DescribeQuorum response" {
+        /// Whether the voter's own requests reach the leader, and as text why those of the leader fail.
+        CONNECT_FAILURE = 20_000: (bool, Bytes);
     }
     "ElectLeaders" {
         /// The partitions in the request, and the outcomes of their unclean elections in the response.

@@ -37,7 +37,12 @@ pub(super) async fn accept(
     if matches!(stream, Stream::Tls(_)) {
         return Some(stream);
     }
-    auth_log.plain_to_tls(&send_plaintext_error(stream, peer).await);
+    match send_plaintext_error(stream, peer).await {
+        Ok(client) => auth_log.plain_to_tls(&client),
+        Err(reason) => {
+            tracing::warn!(client = %peer.ip().to_canonical(), reason, "connection closed before the TLS handshake");
+        }
+    }
     None
 }
 
@@ -74,16 +79,20 @@ pub(super) async fn handshake(
 }
 
 /// Sends a plaintext error to a client that does not use TLS. Such a client would misread a TLS alert as a
-/// frame size and log a useless error.
-async fn send_plaintext_error(stream: Stream, peer: SocketAddr) -> Client {
+/// frame size and log a useless error. Returns an explanation if the bytes come from a load balancer instead.
+async fn send_plaintext_error(stream: Stream, peer: SocketAddr) -> Result<Client, &'static str> {
     let mut client = Client::new(peer);
     let mut reader = FrameReader::default();
     let read = reader.next(&stream, FrameLens::up_to(REQUEST_BYTES_MAX), || {});
-    let Ok(Ok(Some(frame))) = tokio::time::timeout(HANDSHAKE_TIMEOUT, read).await else { return client };
-    let Some(response) = refusal(&frame, &mut client) else { return client };
+    let frame = match tokio::time::timeout(HANDSHAKE_TIMEOUT, read).await {
+        Ok(Ok(Some(frame))) => frame,
+        Ok(Err(error)) if let Some(reason) = error.explain_proxy_header() => return Err(reason),
+        _ => return Ok(client),
+    };
+    let Some(response) = refusal(&frame, &mut client) else { return Ok(client) };
     let sent = Response::from_bytes(response).send(&stream, || {});
     drop(tokio::time::timeout(HANDSHAKE_TIMEOUT, sent).await);
-    client
+    Ok(client)
 }
 
 /// Builds an error response to ApiVersions, the first request of clients, in a version that the client

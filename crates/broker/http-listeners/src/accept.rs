@@ -53,6 +53,8 @@ pub async fn accept_loop(listener: TcpListener, service: impl Fn(IpAddr) -> Serv
         let Ok(slot) = Arc::clone(&slots).acquire_owned().await else { return };
         match listener.accept().await {
             Ok((socket, peer)) => {
+                // If this fails, so does the first read.
+                drop(network::connect::prepare(&socket));
                 let service = service(peer.ip());
                 let occupant = occupancy.admit(peer.ip());
                 Task::isolated("http-connection").spawn(async move {

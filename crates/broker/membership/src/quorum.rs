@@ -142,7 +142,7 @@ pub(crate) async fn alternatives(host: &str, port: u16, security: &PeerSecurity)
     if security.tls.is_some() {
         return Vec::new();
     }
-    let resolved = tokio::net::lookup_host((host, port)).await.into_iter().flatten();
+    let resolved = network::connect::resolve(host, port).await.into_iter().flatten();
     let (v4, v6): (Vec<_>, Vec<_>) = resolved.map(|address| address.ip()).partition(|ip| ip.is_ipv4());
     let shared = [v4, v6].into_iter().filter(|family| family.len() > 1).flatten();
     shared.map(|ip| (ip.to_string(), port)).collect()

@@ -6,7 +6,7 @@ use config::{Config, keys};
 use futures_util::TryStreamExt as _;
 use object_store::ClientOptions;
 use object_store::aws::{AmazonS3Builder, AwsAuthorizer, AwsCredentialProvider};
-use object_store::client::{HttpClient, HttpConnector as _, HttpRequest, ReqwestConnector};
+use object_store::client::{HttpClient, HttpConnector as _, HttpRequest};
 use parking_lot::Mutex;
 use serde_json::{Value as Json, json};
 use table_format::TableMetadata;
@@ -140,7 +140,7 @@ impl RestCatalog {
         let uri = checked_url(key, &config.get_optional_str(key).unwrap_or_default())?;
         let options = ClientOptions::new().with_allow_http(true).with_timeout(TIMEOUT);
         Ok(Self {
-            client: ReqwestConnector::default().connect(&options).map_err(|error| error.to_string())?,
+            client: remote_store::http::Connector.connect(&options).map_err(|error| error.to_string())?,
             warehouse: config.get_optional_str(keys::OTTLA_TABLE_CATALOG_WAREHOUSE),
             authentication: Authentication::of(config, &uri)?,
             namespaces: OnceCell::new(),

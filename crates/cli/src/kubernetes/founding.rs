@@ -10,7 +10,6 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use tokio::io::AsyncReadExt as _;
-use tokio::net::TcpStream;
 use tokio::task::JoinSet;
 
 const TIMEOUT: Duration = Duration::from_secs(3);
@@ -117,7 +116,7 @@ async fn has_data(peer: Peer, domain: String) -> Result<bool, String> {
 pub(super) async fn read_answer(host: &str, port: u16) -> io::Result<String> {
     let mut line = String::new();
     let read = async {
-        TcpStream::connect((host, port)).await?.take(ANSWER_BYTES_MAX).read_to_string(&mut line).await
+        transport::connect::connect(host, port).await?.take(ANSWER_BYTES_MAX).read_to_string(&mut line).await
     };
     tokio::time::timeout(TIMEOUT, read).await.map_err(|_| io::Error::from(io::ErrorKind::TimedOut))??;
     Ok(line)

@@ -6,7 +6,7 @@ use std::io;
 use std::os::fd::AsFd;
 use std::time::Duration;
 
-use rustix::net::{RecvFlags, Shutdown};
+use rustix::net::{RecvFlags, Shutdown, sockopt};
 
 use crate::system::{Selected, System as _};
 
@@ -31,6 +31,14 @@ pub fn send_file(socket: impl AsFd, file: impl AsFd, position: u64, len: usize) 
     Selected::send_file(socket.as_fd(), file.as_fd(), position, len)
 }
 
+/// Probes the connection whenever it has been idle for `idle_max`, or for the system's default time if that is shorter.
+pub fn keep_alive(socket: impl AsFd, idle_max: Duration) -> io::Result<()> {
+    if !sockopt::tcp_keepidle(&socket).is_ok_and(|idle| !idle.is_zero() && idle <= idle_max) {
+        sockopt::set_tcp_keepidle(&socket, idle_max)?;
+    }
+    Ok(sockopt::set_socket_keepalive(socket, true)?)
+}
+
 /// Makes the connection fail once the peer's host has acknowledged nothing for `timeout`. An idle connection is probed.
 /// Only Linux does this; elsewhere the call has no effect.
 pub fn fail_when_silent(socket: impl AsFd, timeout: Duration) -> io::Result<()> {
@@ -45,4 +53,15 @@ pub fn shutdown(socket: impl AsFd) -> io::Result<()> {
 /// Returns the number of bytes written to the socket that the peer has not acknowledged, or 0 if it is unknown.
 pub fn unsent_bytes(socket: impl AsFd) -> usize {
     Selected::unsent_bytes(socket.as_fd()).unwrap_or(0)
+}
+
+#[test]
+fn keepalive_shortens_the_idle_time_and_never_extends_it() {
+    let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let socket = std::net::TcpStream::connect(listener.local_addr().unwrap()).unwrap();
+    for seconds in [2, 60] {
+        keep_alive(&socket, Duration::from_secs(seconds)).unwrap();
+        assert_eq!(sockopt::tcp_keepidle(&socket), Ok(Duration::from_secs(2)));
+    }
+    assert_eq!(sockopt::socket_keepalive(&socket), Ok(true));
 }

@@ -2,7 +2,8 @@
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, OnceLock};
 
 use parking_lot::Mutex;
 use tokio::sync::watch;
@@ -50,6 +51,7 @@ pub struct Panics {
 /// as it does to its tokio runtime.
 #[derive(Debug, Default)]
 pub struct Supervisor {
+    id: OnceLock<u64>,
     panics: Mutex<BTreeMap<(Policy, &'static str), Panics>>,
     failure: watch::Sender<Option<String>>,
 }
@@ -59,6 +61,13 @@ impl Supervisor {
     #[must_use]
     pub fn current() -> Arc<Self> {
         CURRENT.with_borrow(Arc::clone)
+    }
+
+    /// Returns a number that no other supervisor of this process has.
+    #[must_use]
+    pub fn id(&self) -> u64 {
+        static NEXT: AtomicU64 = AtomicU64::new(0);
+        *self.id.get_or_init(|| NEXT.fetch_add(1, Ordering::Relaxed))
     }
 
     /// Makes this the current thread's supervisor. Threads that a [`Task`](crate::Task) starts inherit it. The threads of a runtime

@@ -41,6 +41,17 @@ pub enum FrameError {
     Io(#[from] io::Error),
 }
 
+impl FrameError {
+    /// Explains a frame size that is really the start of a PROXY protocol header, in version 1 or 2.
+    #[must_use]
+    pub fn explain_proxy_header(&self) -> Option<&'static str> {
+        let Self::Size { size, .. } = self else { return None };
+        matches!(&size.to_be_bytes(), b"PROX" | b"\r\n\r\n").then_some(
+            "the connection starts with a PROXY protocol header, which Kafka listeners do not support; turn it off in the load balancer",
+        )
+    }
+}
+
 /// The read state of a connection's frame stream. Holds no buffer between frames.
 #[derive(Debug)]
 pub struct FrameReader<M: Meter = Unmetered> {

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! peer (Kafka requests, SASL) ──▶ frame ──▶ stream ──▶ tls
-//!                                   └─▶ buffer
+//!   └─▶ connect ◀── web             └─▶ buffer
 //! ```
 //!
 //! Listeners, connection limits and the memory budget are in `network`. This crate must not depend on the log
@@ -11,6 +11,7 @@
 #![cfg_attr(test, allow(clippy::disallowed_methods, reason = "tests may spawn without a supervisor"))]
 
 pub mod buffer;
+pub mod connect;
 pub mod frame;
 pub mod kerberos;
 pub mod peer;

@@ -26,13 +26,9 @@ pub use options::{ExpectedNode, PeerOptions};
 pub use traffic::PeerTraffic;
 pub use verification::{NODE_SOFTWARE_NAME, misdirected_connections};
 
-use std::io;
 use std::time::Duration;
 
-use tokio::net::TcpStream;
-
-/// Time allowed for a host to accept or refuse a connection.
-const PROBE_TIMEOUT: Duration = Duration::from_secs(1);
+pub use crate::connect::{is_accepted, is_refused};
 
 /// The reason a request got no response.
 #[derive(Debug, thiserror::Error)]
@@ -50,18 +46,6 @@ pub enum PeerError {
     Busy(usize, String),
     #[error("failed to encode the request or decode the response: {0}")]
     Protocol(#[from] protocol::Error),
-}
-
-/// Returns whether the host refuses connections to the port, which means that the process is gone. After a
-/// timeout, it may still be alive.
-pub async fn is_refused(host: &str, port: u16) -> bool {
-    let connected = tokio::time::timeout(PROBE_TIMEOUT, TcpStream::connect((host, port))).await;
-    matches!(connected, Ok(Err(error)) if error.kind() == io::ErrorKind::ConnectionRefused)
-}
-
-/// Returns whether the host accepts connections to the port.
-pub async fn is_accepted(host: &str, port: u16) -> bool {
-    matches!(tokio::time::timeout(PROBE_TIMEOUT, TcpStream::connect((host, port))).await, Ok(Ok(_)))
 }
 
 #[cfg(test)]

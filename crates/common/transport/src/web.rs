@@ -18,7 +18,9 @@ use config::Secret;
 use reqwest::header::LOCATION;
 use reqwest::{Method, Response};
 
+use crate::connect::resolve;
 use crate::tls::ClientTls;
+pub use request::proxy_variable;
 use request::{Request, read_body};
 pub use url::{basic, encoded, without_user};
 
@@ -153,6 +155,10 @@ impl WebAddress {
         question: &WebRequest<'_>,
         call: WebCall<'_>,
     ) -> io::Result<WebResponse> {
+        // A slow look-up must not count against the timeout. The request repeats it from the cache, and reports any error.
+        if let Some(name) = self.0.domain().filter(|_| proxy_variable().is_none()) {
+            drop(resolve(name, 0).await);
+        }
         within(call.timeout, self.follow(tls.map(Arc::as_ref), question, call)).await
     }
 
@@ -169,6 +175,7 @@ impl WebAddress {
             authorization: None,
             body: None,
             may_use_proxy: false,
+            connect_timeout: timeout,
         };
         within(timeout, async { WebResponse::read(request.send().await?, BODY_MIB_MAX).await }).await
     }
@@ -194,6 +201,7 @@ impl WebAddress {
                 authorization,
                 body: question.body,
                 may_use_proxy,
+                connect_timeout: call.timeout,
             };
             let response = request.send().await?;
             let location = response.headers().get(LOCATION).and_then(|location| location.to_str().ok());

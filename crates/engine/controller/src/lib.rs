@@ -73,7 +73,7 @@ pub use published::ImagePublisher;
 pub use quorum::{
     BoxFuture, NoTransport, QuorumConnection, QuorumOptions, QuorumOrigin, QuorumTransport, QuorumUnreachable,
 };
-pub use raft::{QuorumRecovery, SnapshotId, SnapshotOptions, write_first_voters};
+pub use raft::{ConnectFailure, QuorumRecovery, SnapshotId, SnapshotOptions, write_first_voters};
 pub use tenant_rules::TenantRules;
 pub use topic_rules::TopicRules;
 pub use voters::{Voter, VoterListener, VoterRequest, next_voter_request};

@@ -16,6 +16,7 @@ mod activity;
 mod addresses;
 mod adopted;
 mod batch;
+mod connect_failures;
 mod entry_batch;
 mod errors;
 mod first_voters;
@@ -48,6 +49,7 @@ mod quorum_tests;
 mod suite;
 
 pub(crate) use adopted::{AdoptedLog, AdoptedState, read_voters, voter_directory, write_voter_directory};
+pub use connect_failures::ConnectFailure;
 pub(crate) use entry_batch::{CommittedEntry, read_entries};
 pub use first_voters::write_first_voters;
 pub(crate) use generation::generation_of;

@@ -166,6 +166,10 @@ pub async fn serve(
             () = entry.closed(|| platform::socket::unsent_bytes(stream.socket())) => Err(End::Closed),
         }
     };
+    let end = end.map_err(|end| match end {
+        End::Frame(error) if let Some(cause) = error.explain_proxy_header() => End::Refused(cause.to_owned()),
+        end => end,
+    });
     let is_tls = match (&end, &stream) {
         (Err(End::Frame(FrameError::Size { size, .. })), Stream::Plain(socket))
             if size >> 16 == TLS_HANDSHAKE =>

@@ -85,8 +85,8 @@ pub async fn accept_loop(
             rates.close_after(wait, stream);
             continue;
         }
-        if let Err(error) = stream.set_nodelay(true) {
-            debug!(%peer, %error, "cannot set TCP_NODELAY");
+        if let Err(error) = transport::connect::prepare(&stream) {
+            debug!(%peer, %error, "failed to set the options of a socket");
             continue;
         }
         serve(stream, peer, slot);

@@ -10,6 +10,7 @@ use object_store::gcp::{GoogleCloudStorageBuilder, GoogleConfigKey};
 use object_store::{BackoffConfig, ClientConfigKey, ObjectStore, RetryConfig};
 
 use crate::address::{BucketAddress, Cloud};
+use crate::http::Connector;
 use crate::uploads::Uploads;
 
 /// Maximum wait for a response, and between two parts of its body. A slow transfer continues as long as it
@@ -126,6 +127,7 @@ fn s3_builder(address: &BucketAddress, credentials: &Credentials) -> AmazonS3Bui
         .with_bucket_name(&address.bucket)
         // Not every store supports bulk deletion.
         .with_disable_bulk_delete(true)
+        .with_http_connector(Connector)
         .with_retry(retries())
 }
 
@@ -133,6 +135,7 @@ fn azure(address: &BucketAddress, silence_max: String) -> object_store::Result<C
     let mut builder = MicrosoftAzureBuilder::from_env()
         .with_account(&address.account)
         .with_container_name(&address.bucket)
+        .with_http_connector(Connector)
         .with_retry(retries());
     if let Some(endpoint) = &address.endpoint {
         builder = builder.with_endpoint(endpoint.clone());
@@ -149,8 +152,10 @@ fn azure(address: &BucketAddress, silence_max: String) -> object_store::Result<C
 }
 
 fn google(address: &BucketAddress, silence_max: String) -> object_store::Result<Clients> {
-    let mut builder =
-        GoogleCloudStorageBuilder::from_env().with_bucket_name(&address.bucket).with_retry(retries());
+    let mut builder = GoogleCloudStorageBuilder::from_env()
+        .with_bucket_name(&address.bucket)
+        .with_http_connector(Connector)
+        .with_retry(retries());
     if let Some(endpoint) = &address.endpoint {
         builder = builder.with_base_url(endpoint);
     }

@@ -27,6 +27,7 @@ mod clients;
 mod error;
 mod faults;
 mod files;
+pub mod http;
 mod indexes;
 mod metadata_record;
 mod objects;

@@ -10,12 +10,13 @@
 use std::ops::RangeInclusive;
 
 use controller::{QuorumDescription, ReplicaProgress, Voter};
-use model::{ErrorCode, Uuid};
+use model::{BrokerId, ErrorCode, Uuid};
 use node::context::RequestContext;
 use protocol::messages::describe_quorum::{
     DescribeQuorumRequest, DescribeQuorumResponse, Listener, Node, ReplicaState, RequestTopicData,
     ResponsePartitionData, ResponseTopicData,
 };
+use protocol::{UnknownTags, tags};
 
 pub(super) const VERSIONS: RangeInclusive<i16> = 0..=2;
 const NOT_HOSTED: &str = "This server does not host this topic-partition.";
@@ -81,6 +82,7 @@ fn partition(quorum: &QuorumDescription, directories: Directories) -> ResponsePa
     let states = |replicas: &[ReplicaProgress], with_directory: bool| {
         let state = |progress: &ReplicaProgress| ReplicaState {
             replica_directory_id: if with_directory { progress.directory_id } else { Uuid::ZERO },
+            unknown_tags: connect_failure(quorum, progress.id),
             ..replica(progress)
         };
         replicas.iter().map(state).collect()
@@ -93,6 +95,11 @@ fn partition(quorum: &QuorumDescription, directories: Directories) -> ResponsePa
         observers: states(&quorum.observers, directories.for_observers),
         ..ResponsePartitionData::default()
     }
+}
+
+fn connect_failure(quorum: &QuorumDescription, id: BrokerId) -> UnknownTags {
+    let Some(failure) = quorum.connect_failures.get(&id) else { return UnknownTags::default() };
+    UnknownTags::of(tags::CONNECT_FAILURE, &(failure.is_running, failure.reason.clone().into()))
 }
 
 fn replica(progress: &ReplicaProgress) -> ReplicaState {

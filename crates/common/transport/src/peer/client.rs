@@ -1,5 +1,7 @@
 //! A client for one node. It connects on demand and reconnects after a failure.
 
+use std::io;
+use std::net::SocketAddr;
 use std::pin::{Pin, pin};
 use std::sync::atomic::{AtomicI32, AtomicUsize, Ordering};
 use std::sync::{Arc, Weak};
@@ -14,8 +16,9 @@ use tokio::sync::Semaphore;
 use tokio::time::{Instant, timeout_at};
 
 use super::PeerError;
-use super::connection::{Connection, ResponseTimeouts, TIMED_OUT};
+use super::connection::{Connection, ResponseTimeouts};
 use super::options::PeerOptions;
+use crate::connect::{TIMED_OUT, connect_to, is_numeric, resolve};
 
 /// After a failed connection attempt, requests fail immediately for this long. Doubles with each failure.
 const BACKOFF_MIN: Duration = Duration::from_millis(50);
@@ -49,6 +52,17 @@ struct State {
     failures: u32,
     /// The end of the backoff, and the error that requests fail with until then.
     backoff: Option<(Instant, String)>,
+    step: Step,
+}
+
+/// How far the latest attempt to connect has got.
+#[derive(Debug, Default)]
+enum Step {
+    #[default]
+    Credentials,
+    LookUp,
+    Connect(Vec<SocketAddr>),
+    Handshake(SocketAddr),
 }
 
 /// Counts a request as in flight until dropped.
@@ -289,17 +303,43 @@ impl PeerClient {
         }
     }
 
-    async fn open(&self) -> Result<Arc<Connection>, String> {
+    async fn open(&self) -> io::Result<Arc<Connection>> {
+        let PeerOptions { host, port, security, setup_timeout, .. } = &self.options;
+        let begin = |step| self.state.lock().step = step;
         // Fetching a token from an identity provider, or a ticket from a KDC, is not subject to the setup timeout.
-        self.options.security.prepare(&self.options.host).await.map_err(|error| error.to_string())?;
-        match tokio::time::timeout(self.options.setup_timeout, Connection::open(&self.options)).await {
-            Ok(opened) => opened.map_err(|error| error.to_string()),
-            Err(_) => Err(TIMED_OUT.to_owned()),
+        begin(Step::Credentials);
+        security.prepare(host).await?;
+        begin(Step::LookUp);
+        let addresses = resolve(host, *port).await?;
+        let set_up = async {
+            begin(Step::Connect(addresses.clone()));
+            let socket = connect_to(host, &addresses).await?;
+            begin(Step::Handshake(socket.peer_addr()?));
+            Connection::open(socket, &self.options).await
+        };
+        let opened = tokio::time::timeout(*setup_timeout, set_up).await;
+        opened.unwrap_or_else(|_| Err(io::Error::other(self.describe_timeout())))
+    }
+
+    fn describe_timeout(&self) -> String {
+        let host = &self.options.host;
+        match &self.state.lock().step {
+            Step::Credentials => "timed out while fetching credentials".to_owned(),
+            Step::LookUp => format!("timed out while looking up {host}"),
+            Step::Connect(_) if is_numeric(host) => TIMED_OUT.to_owned(),
+            Step::Connect(addresses) => {
+                let addresses: Vec<_> = addresses.iter().map(|address| address.ip().to_string()).collect();
+                format!("{TIMED_OUT} to {}", addresses.join(" or "))
+            }
+            Step::Handshake(address) => {
+                format!("{TIMED_OUT}: {} accepted the connection, but did not respond", address.ip())
+            }
         }
     }
 
     async fn connection_by(&self, deadline: Instant) -> Result<Arc<Connection>, PeerError> {
-        timeout_at(deadline, self.connection()).await.map_err(|_| self.unreachable(TIMED_OUT.to_owned()))?
+        let connected = timeout_at(deadline, self.connection()).await;
+        connected.map_err(|_| self.unreachable(self.describe_timeout()))?
     }
 
     async fn connection(&self) -> Result<Arc<Connection>, PeerError> {
@@ -310,11 +350,11 @@ impl PeerClient {
         if let Some(connection) = self.current()? {
             return Ok(connection);
         }
-        let opened = self.open().await;
+        let opened = self.open().await.map_err(|error| error.to_string());
         let mut state = self.state.lock();
         match opened {
             Ok(connection) => {
-                *state = State { connection: Some(Arc::clone(&connection)), failures: 0, backoff: None };
+                (state.connection, state.failures, state.backoff) = (Some(Arc::clone(&connection)), 0, None);
                 Ok(connection)
             }
             Err(reason) => {

@@ -17,7 +17,7 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use super::introduction::Introducer;
-use super::options::{CONNECT_TIMEOUT, PeerOptions, SILENCE_TIMEOUT};
+use super::options::{PeerOptions, SILENCE_TIMEOUT};
 use super::verification::verify;
 use crate::frame::{FrameLens, FrameReader};
 use crate::stream::Stream;
@@ -30,7 +30,6 @@ const SESSION_EXPIRING: &str = "the SASL session is about to expire";
 const UNINTRODUCED_LIFETIME: Duration = Duration::from_secs(30);
 /// Age at which a cancelled request without a response counts as timed out. A younger one says nothing about the connection.
 const CANCELLED_TIMEOUT: Duration = Duration::from_secs(1);
-pub(super) const TIMED_OUT: &str = "timed out while connecting";
 
 #[derive(Debug)]
 pub(super) struct Connection {
@@ -76,11 +75,8 @@ pub(super) struct ResponseTimeouts {
 }
 
 impl Connection {
-    pub(super) async fn open(options: &PeerOptions) -> io::Result<Arc<Self>> {
-        let connected =
-            tokio::time::timeout(CONNECT_TIMEOUT, TcpStream::connect((&*options.host, options.port)));
-        let socket = connected.await.map_err(|_| io::Error::new(io::ErrorKind::TimedOut, TIMED_OUT))??;
-        socket.set_nodelay(true)?;
+    /// Secures and verifies a new `socket`.
+    pub(super) async fn open(socket: TcpStream, options: &PeerOptions) -> io::Result<Arc<Self>> {
         if options.expected.is_some()
             && let Err(error) = platform::socket::fail_when_silent(&socket, SILENCE_TIMEOUT)
         {

@@ -7,9 +7,8 @@ use model::BrokerId;
 
 use super::identity::PeerSecurity;
 use super::traffic::PeerTraffic;
+use crate::connect::CONNECT_TIMEOUT;
 
-/// Time limit for the TCP connection alone.
-pub(super) const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 /// A connection to an expected node fails when its host acknowledges nothing for this long. Unlike a request timeout, it does not
 /// depend on how long the node may take to respond.
 pub(super) const SILENCE_TIMEOUT: Duration = Duration::from_secs(4);
@@ -23,7 +22,7 @@ pub struct PeerOptions {
     pub expected: Option<ExpectedNode>,
     /// The client id in request headers, which appears in the node's log.
     pub client_id: String,
-    /// Time limit for opening a connection, including TLS and SASL.
+    /// Time limit for opening a connection, including TLS and SASL, but not the look-up of the name.
     pub setup_timeout: Duration,
     /// Maximum time without receiving data while a request is in flight.
     pub request_timeout: Duration,

@@ -2,16 +2,34 @@
 
 use std::error::Error;
 use std::io;
+use std::time::Duration;
 
+use reqwest::dns::{Addrs, Name, Resolve, Resolving};
 use reqwest::header::{AUTHORIZATION, CONNECTION, CONTENT_TYPE, HeaderValue, TRANSFER_ENCODING};
 use reqwest::redirect::Policy;
 use reqwest::{Client, Method, Response};
 use url::Url;
 
+use crate::connect::resolve;
 use crate::tls::{ClientTls, describe_wrapped};
 
 /// The variables from which `reqwest` takes a proxy, in upper or lower case.
 const PROXY_VARIABLES: [&str; 3] = ["HTTPS_PROXY", "HTTP_PROXY", "ALL_PROXY"];
+
+/// Returns the name of a proxy variable that is set.
+#[must_use]
+pub fn proxy_variable() -> Option<&'static str> {
+    let is_set = |name: &str| std::env::var_os(name).is_some_and(|value| !value.is_empty());
+    PROXY_VARIABLES.into_iter().find(|name| is_set(name) || is_set(&name.to_lowercase()))
+}
+
+struct Resolver;
+
+impl Resolve for Resolver {
+    fn resolve(&self, name: Name) -> Resolving {
+        Box::pin(async move { Ok(Box::new(resolve(name.as_str(), 0).await?.into_iter()) as Addrs) })
+    }
+}
 
 /// A request to one server. Redirects are left to the caller.
 pub(super) struct Request<'a> {
@@ -23,6 +41,8 @@ pub(super) struct Request<'a> {
     /// Content type and content.
     pub(super) body: Option<(&'a str, &'a str)>,
     pub(super) may_use_proxy: bool,
+    /// The addresses of a name share this time, so that a silent one does not hide the others.
+    pub(super) connect_timeout: Duration,
 }
 
 impl Request<'_> {
@@ -44,7 +64,8 @@ impl Request<'_> {
     /// between them.
     fn client(&self) -> reqwest::Result<Client> {
         let builder = Client::builder().redirect(Policy::none()).http1_only().http1_title_case_headers();
-        let builder = builder.user_agent("ottla");
+        let builder =
+            builder.user_agent("ottla").dns_resolver(Resolver).connect_timeout(self.connect_timeout);
         let builder = match self.tls {
             Some(tls) => builder.tls_backend_preconfigured(rustls::ClientConfig::clone(&tls.current())),
             None if self.url.scheme() == "https" => builder,
@@ -57,9 +78,7 @@ impl Request<'_> {
     /// Points out a proxy setting if connecting failed, because the cause may be the proxy.
     fn explain(&self, error: &reqwest::Error) -> io::Error {
         let cause = root_cause(error);
-        let is_set = |name: &str| std::env::var_os(name).is_some_and(|value| !value.is_empty());
-        let variable = PROXY_VARIABLES.into_iter().find(|name| is_set(name) || is_set(&name.to_lowercase()));
-        match variable.filter(|_| self.may_use_proxy && error.is_connect()) {
+        match proxy_variable().filter(|_| self.may_use_proxy && error.is_connect()) {
             Some(name) => {
                 io::Error::new(cause.kind(), format!("{cause} ({name} is set; NO_PROXY exempts a host)"))
             }

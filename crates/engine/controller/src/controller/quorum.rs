@@ -1,11 +1,13 @@
 //! This controller's role in the quorum.
 
+use std::collections::BTreeMap;
+
 use model::{BrokerId, LeaderEpoch, Millis, Offset, Uuid};
 use protocol::quorum::{QuorumRequest, QuorumResponse};
 
 use super::Controller;
 use crate::quorum::BoxFuture;
-use crate::raft::{RaftNode, VoterProgress};
+use crate::raft::{ConnectFailure, RaftNode, VoterProgress};
 
 /// The data that DescribeQuorum returns.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -18,6 +20,7 @@ pub struct QuorumDescription {
     pub voters: Vec<ReplicaProgress>,
     /// Nodes that follow the log but are not voters.
     pub observers: Vec<ReplicaProgress>,
+    pub connect_failures: BTreeMap<BrokerId, ConnectFailure>,
 }
 
 /// The progress of a replica of the metadata log.
@@ -69,6 +72,15 @@ impl Controller {
             log_end_offset: leader.log_end_offset,
             voters: voters.into_iter().map(of).collect(),
             observers,
+            connect_failures: node.connect_failures(),
+        })
+    }
+
+    /// Returns whether this controller is active, and a majority of the voters responds to it now.
+    pub fn reaches_majority(&self) -> BoxFuture<'_, bool> {
+        Box::pin(async move {
+            let Some(node) = self.node.voter() else { return false };
+            node.reaches_majority().await
         })
     }
 

@@ -8,6 +8,7 @@ use openraft::alias::InstantOf;
 use parking_lot::Mutex;
 use tokio::sync::watch;
 
+use super::connect_failures::ConnectFailures;
 use super::types::{Meta, ReplicaKey, Vote};
 
 /// This node's contact with the rest of the quorum.
@@ -27,6 +28,7 @@ pub(super) struct Contact {
     pub(super) unreachable_leader: Mutex<Option<Vote>>,
     /// The members that cannot connect to this leader, according to their last responses.
     pub(super) unreachable_from: Mutex<BTreeSet<ReplicaKey>>,
+    pub(super) connect_failures: ConnectFailures,
 }
 
 /// A value that changes with every sign of a working quorum.

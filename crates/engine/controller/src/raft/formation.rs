@@ -35,10 +35,12 @@ const POLLS_PER_FETCH_TIMEOUT: u32 = 2;
 
 /// The outcome of contacting all known controllers.
 enum Round {
-    /// These controllers did not respond.
+    /// Some controllers did not respond, for these reasons.
     Missing(Vec<String>),
-    /// A quorum exists, and its leader knows of this node if it could be reached.
+    /// A quorum exists, but has no leader.
     Exists,
+    /// This leader knows of this node.
+    LedBy(BrokerId),
     /// A controller rejected this one, for the given reason.
     Refused(String),
     /// All of `controller.quorum.voters` responded, and none of them knows of a quorum.
@@ -77,8 +79,13 @@ impl RaftNode {
                 Round::Missing(missing) if is_notice => {
                     self.log_missing_controllers(is_initialized, &missing);
                 }
-                Round::Exists if is_notice => self.log_missing_controllers(true, &[]),
-                Round::Exists | Round::Refused(_) | Round::Missing(_) => {}
+                Round::Exists if is_notice => {
+                    tracing::warn!(
+                        "no leader of the metadata quorum, although all known controllers respond; check that they can connect to each other"
+                    );
+                }
+                Round::LedBy(leader) if is_notice => self.log_unreached_by(leader),
+                Round::Exists | Round::LedBy(_) | Round::Refused(_) | Round::Missing(_) => {}
             }
         }
     }
@@ -99,8 +106,17 @@ impl RaftNode {
         }
     }
 
+    fn log_unreached_by(&self, leader: BrokerId) {
+        let address = self.network.address(self.key()).map(|(host, port)| format!("{host}:{port}"));
+        tracing::warn!(
+            %leader, address,
+            "the metadata quorum is healthy, but its leader does not connect to this controller; check that this address \
+             resolves on the leader, and that no firewall blocks it"
+        );
+    }
+
     fn log_missing_controllers(&self, is_initialized: bool, missing: &[String]) {
-        let missing = if missing.is_empty() { "none".to_owned() } else { missing.join(", ") };
+        let missing = if missing.is_empty() { "none".to_owned() } else { missing.join("; ") };
         match &self.network.options.origin {
             QuorumOrigin::Voters(_) if !is_initialized => tracing::warn!(
                 "waiting for all of controller.quorum.voters to bootstrap the metadata quorum; missing: {missing}"
@@ -110,8 +126,8 @@ impl RaftNode {
                  of a new cluster with `ottla storage format --standalone`"
             ),
             _ => tracing::warn!(
-                "no leader of the metadata quorum; unreachable controllers: {missing}. Start a majority of the voters on their \
-                 own disks; if those are lost, see `ottla storage recover-quorum --help`"
+                "no leader of the metadata quorum; unreachable controllers: {missing}. If they run, check DNS and the network. \
+                 Otherwise start a majority of the voters on their own disks; only if those are lost, see `ottla storage recover-quorum --help`"
             ),
         }
     }
@@ -130,24 +146,24 @@ impl RaftNode {
             host_ports.extend(options.transport.alternatives(host, *port).await);
         }
         host_ports.extend(members.iter().filter_map(|key| self.network.address(*key)));
-        let asked = host_ports.into_iter().map(async |host_port| {
-            let answer = self.send_hello(host_port.clone()).await;
-            (format!("{}:{}", host_port.0, host_port.1), answer)
-        });
+        let asked = host_ports.into_iter().map(async |host_port| self.send_hello(host_port).await);
+        let mut leader = None;
         let mut found = BTreeMap::from([(me, VoterInfo::default())]);
         let (mut missing, mut refused, mut exists) =
             (Vec::new(), None, is_initialized || self.has_started_over);
-        for (host_port, answer) in futures_util::future::join_all(asked).await {
+        for answer in futures_util::future::join_all(asked).await {
             match answer {
                 Ok(answer) => {
                     exists |= answer.is_initialized;
+                    leader =
+                        leader.or(Some(BrokerId(answer.leader_id)).filter(|id| id.0 >= 0 && *id != me.id));
                     let key = ReplicaKey { id: BrokerId(answer.id), directory_id: answer.directory_id };
                     found.insert(key, VoterInfo::default());
                 }
                 Err(error) if error.kind() == io::ErrorKind::PermissionDenied => {
                     refused = Some(error.to_string());
                 }
-                Err(_) => missing.push(host_port),
+                Err(error) => missing.push(error.to_string()),
             }
         }
         let voters = options.static_voters();
@@ -158,6 +174,7 @@ impl RaftNode {
         }
         match refused {
             Some(reason) => Round::Refused(reason),
+            None if let Some(leader) = leader => Round::LedBy(leader),
             None if !missing.is_empty() || (!exists && voters.is_empty()) => Round::Missing(missing),
             None if exists => Round::Exists,
             None => Round::Complete(found),

@@ -149,6 +149,11 @@ impl Peer {
             request.unknown_tags.mark(tags::LEASE_EXPIRED);
         }
         let sent = self.connection()?.send(request, timeout).await;
+        match &sent {
+            _ if self.to.id.0 < 0 => {}
+            Ok(_) => contact.connect_failures.note_response(self.to.id),
+            Err(error) => contact.connect_failures.note_failure(self.to.id, &error.0),
+        }
         let response = sent.map_err(io::Error::other)?;
         generation.check(self.to.id.0, &response.unknown_tags).map_err(refused)?;
         if response.error_code != ErrorCode::None.code() {

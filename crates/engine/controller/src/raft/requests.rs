@@ -205,6 +205,7 @@ impl RaftNode {
         let hello = Hello::from_bytes(body, 0).map_err(|error| malformed(io::Error::other(error)))?;
         let other = voter(from, Some(&VoterInfo::at(listeners_from_wire(&hello.listeners))));
         self.network.addresses.record_self_reported(&other);
+        self.network.contact.connect_failures.note_hello(from.id);
         if self.raft.is_leader() && from != self.key() {
             if let Some(alive) = self.alive_with_id_of(from) {
                 return Err(self.same_id(from, alive.directory_id));

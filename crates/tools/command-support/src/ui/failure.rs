@@ -73,6 +73,17 @@ fn is_authentication_failure(reason: &str) -> bool {
     reason.contains("rejected the credentials") || reason.contains("during authentication")
 }
 
+/// Returns the hint for the step of `transport::connect` that has failed.
+fn unreachable_hint(reason: &str) -> &'static str {
+    if reason.contains("look up") || reason.contains("looking up") {
+        "check the name and your DNS; it comes from -b, a profile, or the broker's advertised.listeners"
+    } else if reason.starts_with("timed out while connecting") {
+        "check that the broker's machine is up, and that no firewall blocks the port"
+    } else {
+        "start a broker with ottla, or connect to another one with -b HOST:PORT"
+    }
+}
+
 impl From<ClientError> for Failure {
     fn from(error: ClientError) -> Self {
         let (code, hint) = match &error {
@@ -113,10 +124,7 @@ impl From<ClientError> for Failure {
             ClientError::Disconnected { reason, .. } if reason.contains("TLS alert") => {
                 ("DISCONNECTED", None)
             }
-            ClientError::Unreachable { .. } => (
-                "UNREACHABLE",
-                Some("start a broker with ottla, or connect to another one with -b HOST:PORT"),
-            ),
+            ClientError::Unreachable { reason, .. } => ("UNREACHABLE", Some(unreachable_hint(reason))),
             ClientError::Disconnected { reason, .. } if reason.contains("frame size") => (
                 "DISCONNECTED",
                 Some("the response is not from a Kafka broker: use the address of a Kafka listener"),

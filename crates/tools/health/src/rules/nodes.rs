@@ -7,6 +7,7 @@ use model::BrokerId;
 use protocol::balancing::{NodeProgress, state};
 use protocol::messages::describe_log_dirs::DescribeLogDirsResult;
 use protocol::messages::describe_quorum::ReplicaState;
+use protocol::tags;
 
 use crate::Finding;
 use crate::snapshot::{Quorum, Snapshot};
@@ -14,6 +15,7 @@ use crate::{VOTER_SILENCE_MAX_MS, checks};
 
 const RUNNING_REMEDY: &str = "The controller still counts it as running. If it is at its connection limit, its log names the client with the most \
     connections. Otherwise check the network and its advertised.listeners.";
+const CUT_OFF_REMEDY: &str = "Check that its name resolves on the other controllers, and that no firewall blocks its port. It then rejoins by itself.";
 const VOTER_LAG_MAX: i64 = 10_000;
 const FREE_PERCENT_MIN: i64 = 10;
 /// Below this, a disk counts as full on a broker that does not report whether it refuses records.
@@ -59,11 +61,35 @@ pub(super) fn controllers(snapshot: &Snapshot) -> Vec<Finding> {
         } else {
             (checks::CONTROLLER_DOWN, problem(voter)?)
         };
-        let finding = check.finding("controllers", format!("Controller {id} {problem}")).with("ID", id);
+        let failure = connect_failure(voter).filter(|_| !is_replaced);
+        if let Some((true, reason)) = &failure {
+            let message = format!(
+                "Controller {id} is running, but the active controller cannot connect to it: {reason}"
+            );
+            return Some(check.finding("controllers", message).with_remedy(CUT_OFF_REMEDY));
+        }
+        let reason = failure.map(|(_, reason)| format!(": {reason}")).unwrap_or_default();
+        let finding =
+            check.finding("controllers", format!("Controller {id} {problem}{reason}")).with("ID", id);
         let is_fixed = !is_replaced && snapshot.quorum.has_static_voter(BrokerId(id));
         Some(if is_fixed { finding.without_last_resort() } else { finding })
     };
     followers.filter_map(finding).collect()
+}
+
+/// Returns whether the voter is known to run, and why the active controller cannot connect to it.
+fn connect_failure(voter: &ReplicaState) -> Option<(bool, String)> {
+    let (is_running, reason) = voter.unknown_tags.read(tags::CONNECT_FAILURE)?;
+    Some((is_running, String::from_utf8_lossy(&reason).into_owned()))
+}
+
+/// Reports a broker that is fenced because it is also a voter, and the metadata does not reach it.
+fn cut_off_voter(snapshot: &Snapshot, id: BrokerId) -> Option<Finding> {
+    let Quorum::Active(state) = &snapshot.quorum else { return None };
+    let voter = state.current_voters.iter().find(|voter| voter.replica_id == id.0)?;
+    let (_, reason) = connect_failure(voter).filter(|(is_running, _)| *is_running)?;
+    let message = format!("Broker {id} is running, but the controller cannot connect to node {id}: {reason}");
+    Some(checks::BROKER_DOWN.finding(subject(id), message).with_remedy(CUT_OFF_REMEDY))
 }
 
 pub(super) fn brokers(snapshot: &Snapshot) -> Vec<Finding> {
@@ -79,6 +105,10 @@ pub(super) fn brokers(snapshot: &Snapshot) -> Vec<Finding> {
     let needed: BTreeSet<&BrokerId> =
         partitions.filter(|p| p.replicas.len() > alive.len()).flat_map(|p| &p.replicas).collect();
     for id in down {
+        if let Some(finding) = cut_off_voter(snapshot, *id) {
+            findings.push(finding);
+            continue;
+        }
         let finding =
             checks::BROKER_DOWN.finding(subject(*id), format!("Broker {id} is down")).with("ID", id);
         let can_leave = !needed.contains(id) && !snapshot.quorum.has_static_voter(*id);

@@ -13,14 +13,17 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use model::BrokerId;
+use openraft::ReadPolicy;
 use openraft::async_runtime::watch::WatchReceiver as _;
 use parking_lot::Mutex;
 use protocol::UnknownTags;
 use protocol::tags;
+use supervisor::Task;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::RaftNode;
 use crate::fencing::SilentMajority;
+use crate::raft::ConnectFailure;
 use crate::raft::network::Peer;
 use crate::raft::types::{ReplicaKey, Vote};
 
@@ -58,6 +61,19 @@ impl RaftNode {
                 *self.network.contact.unreachable_leader.lock() = None;
             }
         }
+    }
+
+    pub(crate) fn connect_failures(&self) -> BTreeMap<BrokerId, ConnectFailure> {
+        self.network.contact.connect_failures.lasting()
+    }
+
+    /// Returns whether a majority of the voters acknowledges this leader in a round of messages that begins now.
+    pub(crate) async fn reaches_majority(&self) -> bool {
+        // openraft logs an error if a query is cancelled, so it runs to its end in a task.
+        let raft = self.raft.clone();
+        let query = async move { raft.get_read_linearizer(ReadPolicy::ReadIndex).await.is_ok() };
+        let confirmed = Task::isolated("quorum-check").spawn(query);
+        matches!(timeout(self.network.options.request_timeout, confirmed).await, Ok(Ok(true)))
     }
 
     pub(in crate::raft) fn cannot_reach_leader(&self) -> bool {
