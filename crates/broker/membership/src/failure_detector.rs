@@ -2,27 +2,30 @@
 //!
 //! ```text
 //! its heartbeat connection breaks, or this node has just become the active controller
-//!   ─▶ suspected until its next heartbeat ─▶ its host refuses two connections ─▶ fenced: its leaderships move
+//!   ─▶ suspected until its next heartbeat ─▶ its host refuses a connection
+//!   ─▶ a majority of the voters responds, and most brokers do not refuse ─▶ it refuses again ─▶ fenced: its leaderships move
 //! ```
 //!
 //! A broken connection alone proves nothing: the broker may have opened another one. A host that does not
-//! respond at all is left to `broker.session.timeout.ms`. Fencing a live broker is harmless, because its next
-//! heartbeat unfences it.
+//! respond at all is left to `broker.session.timeout.ms`.
 //!
-//! A firewall can refuse connections too. Brokers must reach each other, but a dedicated controller need not reach them, so it
-//! trusts a refusal only from a port that has accepted one of its connections during the same registration.
+//! A firewall or a restarting proxy refuses connections too, and fencing a live leader loses its latest `acks=1` records. Such a fault
+//! usually affects many nodes, which the two checks notice. Brokers must reach each other, but a dedicated controller need not reach
+//! them, so it trusts a refusal only from a port that has accepted one of its connections during the same registration.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use config::keys;
 use futures_util::future::join_all;
-use metadata::{BrokerImage, Endpoint, MetadataImage};
+use metadata::{BrokerImage, Endpoint};
 use model::{BrokerEpoch, BrokerId};
 use network::peer::{is_accepted, is_refused};
 use node::Node;
 use parking_lot::Mutex;
 use tokio::sync::Notify;
+use tokio::time::{sleep, timeout};
 
 /// Interval at which a node checks whether it has become the active controller, and probes suspected brokers.
 const CHECK_INTERVAL: Duration = Duration::from_millis(200);
@@ -30,7 +33,8 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(200);
 const CHECK_INTERVAL_SINGLE_BROKER: Duration = Duration::from_secs(2);
 /// Delay between probes: long enough for a process that is restarted at once to bind its port again.
 const PROBE_INTERVAL: Duration = Duration::from_millis(100);
-const ATTEMPTS: usize = 2;
+/// Pause after a sign that the network is at fault. The proxies of different nodes do not return at the same moment.
+const DISTRUST_INTERVAL: Duration = Duration::from_secs(1);
 /// Number of brokers that are probed concurrently.
 const CONCURRENT_PROBES_MAX: usize = 64;
 
@@ -41,19 +45,11 @@ const REACH_INTERVAL_MAX: Duration = Duration::from_secs(60);
 /// One registration of a broker.
 type Registration = (BrokerId, BrokerEpoch);
 
-/// The reason to suspect a broker.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Suspicion {
-    Disconnected,
-    /// The broker has not yet sent a heartbeat to this newly active controller.
-    Failover,
-}
-
 /// Tracks the brokers that are suspected to be dead.
 #[derive(Debug)]
 pub struct FailureDetector {
     node: Arc<Node>,
-    suspects: Mutex<BTreeMap<BrokerId, (BrokerEpoch, Suspicion)>>,
+    suspects: Mutex<BTreeMap<BrokerId, BrokerEpoch>>,
     suspected: Notify,
     /// The brokers whose ports have accepted a connection from this dedicated controller.
     reached: Mutex<BTreeSet<Registration>>,
@@ -72,7 +68,7 @@ impl FailureDetector {
     }
 
     pub fn suspect(&self, id: BrokerId, epoch: BrokerEpoch) {
-        self.suspects.lock().insert(id, (epoch, Suspicion::Disconnected));
+        self.suspects.lock().insert(id, epoch);
         self.suspected.notify_one();
     }
 
@@ -87,6 +83,9 @@ impl FailureDetector {
 
     /// Connects once to each broker. Runs on dedicated controllers, active or not, for as long as it is polled.
     pub(crate) async fn reach_brokers(&self) {
+        if !self.node.config.get_bool(keys::OTTLA_QUICK_FENCING_ENABLE) {
+            return std::future::pending().await;
+        }
         let mut interval = REACH_INTERVAL;
         loop {
             let image = self.node.controller.image();
@@ -100,7 +99,7 @@ impl FailureDetector {
             }
             tokio::select! {
                 () = self.brokers_changed.notified() => interval = REACH_INTERVAL,
-                () = tokio::time::sleep(interval) => interval = (interval * 2).min(REACH_INTERVAL_MAX),
+                () = sleep(interval) => interval = (interval * 2).min(REACH_INTERVAL_MAX),
             }
         }
     }
@@ -124,13 +123,16 @@ impl FailureDetector {
 
     /// Fences dead brokers whenever this node is the active controller. Runs until the broker stops.
     pub(crate) async fn fence_dead_brokers(self: Arc<Self>) {
+        if !self.node.config.get_bool(keys::OTTLA_QUICK_FENCING_ENABLE) {
+            return self.node.shutdown.cancelled().await;
+        }
         let mut was_active = false;
         loop {
             let is_alone =
                 self.node.controller.image().brokers().all(|broker| broker.id == self.node.node_id);
             tokio::select! {
                 () = self.suspected.notified() => {}
-                () = tokio::time::sleep(if is_alone { CHECK_INTERVAL_SINGLE_BROKER } else { CHECK_INTERVAL }) => {}
+                () = sleep(if is_alone { CHECK_INTERVAL_SINGLE_BROKER } else { CHECK_INTERVAL }) => {}
                 () = self.node.shutdown.cancelled() => return,
             }
             let is_active = self.node.controller.is_active();
@@ -139,7 +141,7 @@ impl FailureDetector {
                 let image = self.node.controller.image();
                 let others = image.brokers().filter(|other| other.id != self.node.node_id && !other.fenced);
                 let mut suspects = self.suspects.lock();
-                suspects.extend(others.map(|other| (other.id, (other.epoch, Suspicion::Failover))));
+                suspects.extend(others.map(|other| (other.id, other.epoch)));
             }
             was_active = is_active;
             let suspects = self.suspects();
@@ -155,21 +157,41 @@ impl FailureDetector {
     fn suspects(&self) -> Vec<Registration> {
         let image = self.node.controller.image();
         let mut suspects = self.suspects.lock();
-        suspects.retain(|id, (epoch, _)| {
+        suspects.retain(|id, epoch| {
             image.broker(*id).is_some_and(|broker| broker.epoch == *epoch && !broker.fenced)
         });
+        self.to_probe(suspects.iter().map(|(id, epoch)| (*id, *epoch)))
+    }
+
+    /// Selects the brokers whose refusal would mean something, up to the limit.
+    fn to_probe(&self, brokers: impl Iterator<Item = Registration>) -> Vec<Registration> {
         let reached = self.reached.lock();
         let is_reachable = |broker: &Registration| self.node.is_broker() || reached.contains(broker);
-        let registrations = suspects.iter().map(|(id, (epoch, _))| (*id, *epoch));
-        registrations.filter(is_reachable).take(CONCURRENT_PROBES_MAX).collect()
+        brokers.filter(is_reachable).take(CONCURRENT_PROBES_MAX).collect()
     }
 
     async fn probe(&self, suspects: Vec<Registration>) {
-        let probes = suspects
-            .into_iter()
-            .map(|(id, epoch)| async move { self.is_dead(id).await.then_some((id, epoch)) });
-        let refusing: Vec<Registration> = join_all(probes).await.into_iter().flatten().collect();
-        let dead = confirmed(refusing, &self.suspects.lock(), &self.node.controller.image());
+        let refusing = self.refusing(&suspects, Duration::MAX).await;
+        if refusing.is_empty() {
+            return;
+        }
+        if !self.node.controller.reaches_majority().await {
+            return sleep(DISTRUST_INTERVAL).await;
+        }
+        let image = self.node.controller.image();
+        let unfenced: Vec<_> = image.brokers().filter(|it| !it.fenced).map(|it| (it.id, it.epoch)).collect();
+        let is_other = |broker: &Registration| broker.0 != self.node.node_id && !refusing.contains(broker);
+        let others = self.to_probe(unfenced.iter().copied().filter(is_other));
+        let (also_refusing, ()) = tokio::join!(self.refusing(&others, PROBE_INTERVAL), sleep(PROBE_INTERVAL));
+        if is_widespread(refusing.len() + also_refusing.len(), unfenced.len()) {
+            tracing::info!(
+                "most brokers refuse connections, which suggests a network fault; waiting for their sessions to expire"
+            );
+            return sleep(DISTRUST_INTERVAL).await;
+        }
+        let mut dead = self.refusing(&refusing, Duration::MAX).await;
+        // A heartbeat may have cleared the suspicion meanwhile.
+        dead.retain(|(id, _)| self.suspects.lock().contains_key(id));
         if dead.is_empty() {
             return;
         }
@@ -182,59 +204,26 @@ impl FailureDetector {
         }
     }
 
-    async fn is_dead(&self, id: BrokerId) -> bool {
+    /// Returns the `brokers` whose hosts refuse a connection within `limit`.
+    async fn refusing(&self, brokers: &[Registration], limit: Duration) -> Vec<Registration> {
         let image = self.node.controller.image();
-        let Some(endpoint) = image.broker(id).and_then(|broker| self.endpoint(broker)) else { return false };
-        for attempt in 0..ATTEMPTS {
-            if attempt > 0 {
-                tokio::time::sleep(PROBE_INTERVAL).await;
-            }
-            if !is_refused(&endpoint.host, endpoint.port).await {
-                return false;
-            }
-        }
-        true
+        let image = &image;
+        let probes = brokers.iter().copied().map(|broker| async move {
+            let endpoint = self.endpoint(image.broker(broker.0)?)?;
+            timeout(limit, is_refused(&endpoint.host, endpoint.port)).await.ok()?.then_some(broker)
+        });
+        join_all(probes).await.into_iter().flatten().collect()
     }
 }
 
-/// Returns the brokers to fence among those that refuse connections. If most brokers refuse, a firewall is the likelier cause, so a
-/// failover alone is no reason to fence them.
-fn confirmed(
-    mut refusing: Vec<Registration>,
-    suspects: &BTreeMap<BrokerId, (BrokerEpoch, Suspicion)>,
-    image: &MetadataImage,
-) -> Vec<Registration> {
-    let unfenced = image.brokers().filter(|broker| !broker.fenced).count();
-    let is_widespread = refusing.len() > unfenced / 2 || refusing.len() == CONCURRENT_PROBES_MAX;
-    // A heartbeat may have cleared the suspicion during the probe.
-    refusing.retain(|(id, _)| {
-        suspects.get(id).is_some_and(|(_, suspicion)| *suspicion == Suspicion::Disconnected || !is_widespread)
-    });
-    refusing
+/// Returns whether so many of the `unfenced` brokers refuse connections that the network is the likelier cause.
+fn is_widespread(refusing: usize, unfenced: usize) -> bool {
+    refusing > (unfenced / 2).max(1) || refusing >= CONCURRENT_PROBES_MAX
 }
 
-#[cfg(test)]
-mod tests {
-    use model::Offset;
-    use protocol::records::metadata::register_broker_record::RegisterBrokerRecord;
-
-    use super::*;
-
-    #[test]
-    fn a_failover_never_fences_most_brokers() {
-        let mut image = MetadataImage::default();
-        let register =
-            |broker_id| RegisterBrokerRecord { broker_id, fenced: false, ..Default::default() }.into();
-        image.apply(&[1, 2, 3, 4].map(register), Offset(1)).unwrap();
-        let epoch = BrokerEpoch(0);
-        let suspects = [(1, Suspicion::Failover), (2, Suspicion::Failover), (3, Suspicion::Disconnected)];
-        let suspects: BTreeMap<_, _> = suspects.map(|(id, why)| (BrokerId(id), (epoch, why))).into();
-        let fenced = |refusing: &[i32]| -> Vec<i32> {
-            let refusing = refusing.iter().map(|id| (BrokerId(*id), epoch)).collect();
-            confirmed(refusing, &suspects, &image).iter().map(|(id, _)| id.0).collect()
-        };
-        assert_eq!(fenced(&[1, 2]), [1, 2]);
-        assert_eq!(fenced(&[1, 2, 3]), [3]);
-        assert_eq!(fenced(&[1, 4]), [1], "broker 4 has sent a heartbeat");
-    }
+#[test]
+fn most_brokers_are_never_fenced_at_once() {
+    let fenced_max =
+        |unfenced| (1..=unfenced).take_while(|refusing| !is_widespread(*refusing, unfenced)).last();
+    assert_eq!([1, 2, 3, 4, 5, 1_000].map(fenced_max), [1, 1, 1, 2, 2, 63].map(Some));
 }

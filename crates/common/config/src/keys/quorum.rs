@@ -18,6 +18,9 @@ config_keys! {
     BROKER_HEARTBEAT_INTERVAL_MS = "broker.heartbeat.interval.ms", int().default("2000").medium();
     /// A broker that sends no heartbeat for this long is fenced and loses its leaderships.
     BROKER_SESSION_TIMEOUT_MS = "broker.session.timeout.ms", int().default("9000").medium();
+    /// Whether the active controller fences a broker as soon as its port refuses connections, instead of waiting for
+    /// broker.session.timeout.ms. Turn it off on all controllers if a proxy in front of a broker can restart on its own.
+    OTTLA_QUICK_FENCING_ENABLE = "ottla.quick.fencing.enable", boolean().default("true").low();
     /// Comma-separated names of the controller listeners.
     CONTROLLER_LISTENER_NAMES = "controller.listener.names", list().default("CONTROLLER").not_empty().high();
     /// SASL mechanism for connections to the controller.
