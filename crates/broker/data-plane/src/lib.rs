@@ -125,9 +125,10 @@ impl Service for Records {
 
     fn findings(&self) -> Vec<Finding> {
         let me = self.node.node_id;
-        let finding = |leader| {
-            let message =
-                format!("Broker {me} cannot reach broker {leader}, and does not replicate its partitions");
+        let finding = |(leader, cause)| {
+            let message = format!(
+                "Broker {me} cannot reach broker {leader}, and does not replicate its partitions: {cause}"
+            );
             checks::BROKER_CUT_OFF.finding(format!("broker {me}"), message)
         };
         self.fetchers.unreachable_leaders().into_iter().map(finding).collect()

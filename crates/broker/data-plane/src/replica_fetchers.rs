@@ -5,9 +5,11 @@
 
 mod endpoint;
 mod keepalive;
+mod link_health;
+mod link_meter;
 mod pipeline;
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
@@ -24,9 +26,8 @@ use supervisor::{Task, spawn_restarting};
 use tokio::sync::watch;
 
 use endpoint::{FetchSettings, PeerEndpoint};
+use link_health::LinkHealth;
 
-/// Consecutive failed pings after which the health checks report a leader as unreachable.
-const FAILED_PINGS_MAX: usize = 2;
 /// Partitions per fetcher. A leader with the smallest memory budget can decode a full fetch of this many, and keep it as a session.
 ///
 /// Filling one large session in pieces would not do: a leader without room for the session needs all partitions in every request.
@@ -59,8 +60,7 @@ struct FetcherHandle {
     mailbox: Arc<Mailbox>,
     /// Number of partitions that are assigned to the fetcher.
     partition_count: Arc<AtomicUsize>,
-    /// Consecutive pings of the leader that have failed.
-    failed_pings: Arc<AtomicUsize>,
+    health: Arc<LinkHealth>,
     /// A channel that closes when the fetcher's task ends.
     running: watch::Receiver<()>,
 }
@@ -133,19 +133,11 @@ impl ReplicaFetchers {
         active.map(|(id, fetcher)| (*id, fetcher.mailbox.answered.get())).collect()
     }
 
-    /// Returns the leaders from which this broker should fetch, but that it cannot reach.
-    pub(crate) fn unreachable_leaders(&self) -> BTreeSet<BrokerId> {
-        let is_cut_off = |fetcher: &FetcherHandle| {
-            fetcher.partition_count.load(Ordering::Relaxed) > 0
-                && fetcher.failed_pings.load(Ordering::Relaxed) >= FAILED_PINGS_MAX
-        };
+    /// Returns the leaders from which this broker should fetch but cannot, with the causes.
+    pub(crate) fn unreachable_leaders(&self) -> BTreeMap<BrokerId, String> {
         let state = self.state.lock();
-        state
-            .fetchers
-            .iter()
-            .filter(|(_, fetcher)| is_cut_off(fetcher))
-            .map(|((leader, _), _)| *leader)
-            .collect()
+        let active = state.fetchers.iter().filter(|(_, it)| it.partition_count.load(Ordering::Relaxed) > 0);
+        active.filter_map(|((leader, _), fetcher)| Some((*leader, fetcher.health.problem()?))).collect()
     }
 
     fn follow(&self, state: &mut State, partition: &Arc<Partition>) {
@@ -173,8 +165,17 @@ impl ReplicaFetchers {
         let replica = (self.replicas.host().node_id, broker_epoch);
         let (settings, live) =
             (self.settings.for_overflow(number / state.fetchers_per_leader), Arc::clone(&self.live));
-        let endpoint =
-            move || PeerEndpoint::new(replica, (leader, number), settings.clone(), Arc::clone(&live));
+        let health = Arc::new(LinkHealth::new(leader));
+        let shared = Arc::clone(&health);
+        let endpoint = move || {
+            PeerEndpoint::new(
+                replica,
+                (leader, number),
+                settings.clone(),
+                Arc::clone(&live),
+                Arc::clone(&shared),
+            )
+        };
         let fetcher = Fetcher::new(endpoint(), Arc::clone(&mailbox), clock::now, self.backoff_max);
         let stopping = state.stopping.iter().filter(|(id, _)| *id == leader);
         let predecessors: Vec<_> = stopping.map(|(_, running)| running.clone()).collect();
@@ -189,13 +190,12 @@ impl ReplicaFetchers {
             drop(running_guard);
         });
         let partition_count = Arc::<AtomicUsize>::default();
-        let failed_pings = Arc::<AtomicUsize>::default();
-        let state = (Arc::clone(&mailbox), Arc::downgrade(&partition_count), Arc::clone(&failed_pings));
-        spawn_restarting("leader-pings", state, move |(mailbox, count, failures)| {
+        let state = (Arc::clone(&mailbox), Arc::downgrade(&partition_count), Arc::clone(&health));
+        spawn_restarting("leader-pings", state, move |(mailbox, count, health)| {
             let endpoint = endpoint();
-            async move { keepalive::run(endpoint, &mailbox, count, &failures).await }
+            async move { keepalive::run(endpoint, &mailbox, count, &health).await }
         });
-        FetcherHandle { mailbox, partition_count, failed_pings, running }
+        FetcherHandle { mailbox, partition_count, health, running }
     }
 }
 

@@ -14,6 +14,7 @@ use super::{FetchKey, FetchParams};
 
 /// Memory per slot: the slot, its entries in the map and lists, and the result that a waiting request holds for it.
 pub(crate) const SLOT_BYTES: usize = 512;
+const IN_FLIGHT_RESPONSES_MAX: usize = 8;
 
 /// The facts that decide whether a partition goes into an incremental response.
 #[derive(Clone, Copy, Debug)]
@@ -85,6 +86,8 @@ pub(crate) struct SessionPartition {
     pub redirected_at: Option<Monotonic>,
     /// Where the next pipelined fetch reads. `None` until one has checked the partition.
     pub sent_end: Option<Offset>,
+    /// The end offset and size of the records in each pipelined response that the follower may not have yet.
+    in_flight: Vec<(Offset, usize)>,
     /// The offsets last sent to the reader.
     high_watermark: Offset,
     last_stable_offset: Offset,
@@ -218,6 +221,7 @@ impl SessionPartitions {
             result_index: 0,
             redirected_at: None,
             sent_end: None,
+            in_flight: Vec::new(),
             high_watermark: Offset::NONE,
             last_stable_offset: Offset::NONE,
             log_start_offset: Offset::NONE,
@@ -276,6 +280,7 @@ impl SessionPartitions {
     pub(crate) fn rewind(&mut self) {
         for partition in self.slots.iter_mut().flatten() {
             if partition.sent_end.take().is_some() {
+                partition.in_flight = Vec::new();
                 partition.forget_sent_offsets();
             }
         }
@@ -339,6 +344,20 @@ impl SessionPartitions {
 }
 
 impl SessionPartition {
+    /// Records that a pipelined response has `bytes` of records, up to `end`.
+    pub(crate) fn note_pipelined(&mut self, end: Offset, bytes: usize) {
+        self.sent_end = Some(end);
+        // A follower has fewer fetches outstanding, unless it misbehaves.
+        let excess = (self.in_flight.len() + 1).saturating_sub(IN_FLIGHT_RESPONSES_MAX);
+        self.in_flight.drain(..excess);
+        self.in_flight.push((end, bytes));
+    }
+
+    /// Returns the size of the records that were sent, and that the follower has not acknowledged.
+    pub(crate) fn in_flight_bytes(&self) -> usize {
+        self.in_flight.iter().filter(|(end, _)| *end > self.params.fetch_offset).map(|(_, bytes)| bytes).sum()
+    }
+
     /// Makes the next response repeat the offsets. It is sent at once if the follower's log start is behind.
     fn forget_sent_offsets(&mut self) {
         self.high_watermark = Offset::NONE;

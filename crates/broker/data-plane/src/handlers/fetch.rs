@@ -297,6 +297,8 @@ struct Fetch {
     /// Whether the follower reports its durable ends while the request waits.
     takes_reports: bool,
     is_pipelined: bool,
+    /// See [`tags::IN_FLIGHT_BYTES_MAX`].
+    in_flight_bytes_max: usize,
     /// When the request arrived. The metrics of a pipelined one begin later, with its turn.
     arrived: Instant,
     /// See [`tags::LAG_PROBE`]. Quotas and the network metrics still count it.
@@ -338,6 +340,10 @@ impl Fetch {
         Self {
             arrived: context.stamp.received,
             is_pipelined: request.unknown_tags.has(tags::PIPELINED),
+            in_flight_bytes_max: request
+                .unknown_tags
+                .read(tags::IN_FLIGHT_BYTES_MAX)
+                .map_or(usize::MAX, |it| clamp::size(it).max(1)),
             context,
             session,
             limits,

@@ -19,6 +19,7 @@ use replication::fetcher::{Answer, DurableEndReporter, EndpointError, PartitionK
 use replication::{Fetched, LeaderEndpoint, LeaderOffsets, PartitionFetch};
 use tokio::time::Instant;
 
+use super::link_health::LinkHealth;
 use super::pipeline::{self, Pipeline};
 use crate::fetch_session::{FINAL_EPOCH, INITIAL_EPOCH};
 
@@ -80,6 +81,7 @@ pub(super) struct PeerEndpoint {
     leader: (BrokerId, usize),
     settings: FetchSettings,
     live: Arc<LiveConfigs>,
+    health: Arc<LinkHealth>,
     client: Option<Arc<PeerClient>>,
     /// Whether the leader of this session takes reports. Older versions do not.
     takes_reports: bool,
@@ -144,6 +146,7 @@ impl PeerEndpoint {
         leader: (BrokerId, usize),
         settings: FetchSettings,
         live: Arc<LiveConfigs>,
+        health: Arc<LinkHealth>,
     ) -> Self {
         Self {
             replica,
@@ -151,6 +154,7 @@ impl PeerEndpoint {
             max_wait_ms: settings.max_wait_ms,
             settings,
             live,
+            health,
             client: None,
             takes_reports: false,
             can_end_wait: false,
@@ -292,6 +296,7 @@ impl PeerEndpoint {
         };
         let sent_at = Instant::now();
         let response = self.client()?.send_until(abandoned, timeout, VERSION, request).await;
+        response.iter().for_each(|it| self.health.note_fetch(it.as_ref().err()));
         let response = response.transpose().map_err(|error| failed(error.to_string()))?;
         if let Some(response) = response.as_ref().filter(|response| response.error_code == 0) {
             self.pipeline.note(response, self.session_epoch, sent_at);
@@ -309,6 +314,7 @@ impl PeerEndpoint {
         interrupted: impl Future<Output = ()>,
     ) -> Result<FetchResponse, PeerError> {
         request.unknown_tags.mark(tags::PIPELINED);
+        request.unknown_tags.set(tags::IN_FLIGHT_BYTES_MAX, &self.pipeline.in_flight_bytes_max());
         request.max_bytes /= i32::from(pipeline::DEPTH_MAX);
         for _ in 0..self.pipeline.missing() {
             let sent_at = Instant::now();

@@ -11,26 +11,25 @@ use std::time::Duration;
 use replication::fetcher::Mailbox;
 
 use super::endpoint::PeerEndpoint;
+use super::link_health::LinkHealth;
 
 const INTERVAL: Duration = Duration::from_secs(1);
 
 /// Pings the leader after each interval in which the fetcher got no response. `partition_count` is the number of partitions
-/// that the fetcher follows; the task ends when that is dropped. `failures` counts consecutive pings that failed.
+/// that the fetcher follows; the task ends when that is dropped.
 pub(super) async fn run(
     mut endpoint: PeerEndpoint,
     mailbox: &Mailbox,
     partition_count: Weak<AtomicUsize>,
-    failures: &AtomicUsize,
+    health: &LinkHealth,
 ) {
     while let Some(is_stalled) = watch_interval(mailbox, &partition_count).await {
-        if !is_stalled {
+        if is_stalled {
+            health.note_ping(endpoint.ping().await.err().map(|error| error.reason));
+        } else {
             endpoint.disconnect();
-        } else if let Err(error) = endpoint.ping().await {
-            tracing::debug!(%error, "failed to reach the leader");
-            failures.fetch_add(1, Ordering::Relaxed);
-            continue;
+            health.note_ping(None);
         }
-        failures.store(0, Ordering::Relaxed);
     }
 }
 

@@ -17,10 +17,10 @@ use protocol::{Records, tags};
 use replication::follower::FetchPosition;
 use tokio::time::Instant;
 
+use super::link_meter::LinkMeter;
+
 /// Limit on the outstanding fetches. They share `replica.fetch.response.max.bytes`, whose default leaves each enough for a batch of 1 MiB.
 pub(super) const DEPTH_MAX: u8 = 8;
-/// The shortest round trip within this time counts as the leader's distance. Longer ones prove little, because load causes them too.
-const DISTANCE_WINDOW: Duration = Duration::from_secs(3);
 /// Minimum time between two pipelines. The end of each costs a round trip and a check of all partitions.
 const RESTART_DELAY: Duration = Duration::from_secs(1);
 
@@ -31,8 +31,7 @@ pub(super) struct Pipeline {
     /// The epoch of the last response, if the leader allowed a pipeline in it.
     offered_epoch: Option<i32>,
     ended_at: Option<Instant>,
-    /// When a round trip last took as many whole milliseconds as the index.
-    round_trip_seen_at: [Option<Instant>; DEPTH_MAX as usize],
+    meter: LinkMeter,
     /// The pending responses with the times of their requests, oldest first.
     in_flight: VecDeque<(Instant, ResponseFuture<'static>)>,
 }
@@ -52,21 +51,25 @@ impl Pipeline {
     pub(super) fn note(&mut self, response: &FetchResponse, epoch: i32, sent_at: Instant) {
         let held = response.unknown_tags.read(tags::MAY_PIPELINE).map(Duration::from_micros);
         self.offered_epoch = held.map(|_| epoch);
-        let round_trip_ms =
-            held.and_then(|held| usize::try_from(sent_at.elapsed().saturating_sub(held).as_millis()).ok());
-        if let Some(seen_at) = round_trip_ms.and_then(|ms| self.round_trip_seen_at.get_mut(ms)) {
-            *seen_at = Some(Instant::now());
+        if let Some(held) = held {
+            let partitions = response.responses.iter().flat_map(|topic| &topic.partitions);
+            let bytes: usize = partitions.map(records_len).sum();
+            let now = Instant::now();
+            self.meter.note((now - sent_at).saturating_sub(held), bytes as u64, now);
         }
     }
 
     /// Returns how many fetches should be outstanding: about one per millisecond of distance. More would cost CPU time, and save little waiting.
     fn depth(&self) -> usize {
-        let is_recent = |at: &Option<Instant>| at.is_some_and(|at| at.elapsed() < DISTANCE_WINDOW);
-        match self.round_trip_seen_at.iter().position(is_recent) {
-            Some(0) => 1,
-            Some(ms) => ms.max(2),
-            None => DEPTH_MAX.into(),
+        match u8::try_from(self.meter.distance().as_millis()).unwrap_or(u8::MAX) {
+            0 => 1,
+            ms => ms.clamp(2, DEPTH_MAX).into(),
         }
+    }
+
+    /// Returns the bytes in flight from which the leader withholds a partition's records, so that other partitions do not queue behind them.
+    pub(super) fn in_flight_bytes_max(&self) -> u64 {
+        self.meter.in_flight_bytes_max()
     }
 
     /// Starts or continues the pipeline if the leader allows it, and `fits` holds for the next fetch. Returns whether it did.
@@ -130,10 +133,13 @@ pub(super) fn only_advances(from: FetchPosition, to: FetchPosition) -> bool {
 /// Returns whether a pipelined response applies to a log that ends at `end`. The batches cannot show that, because a compacted log has
 /// gaps. An error or a divergence never applies, because it may refer to an earlier position.
 pub(super) fn continues(data: &PartitionData, end: Offset) -> bool {
-    let has_records = matches!(&data.records, Records::Bytes(bytes) if !bytes.is_empty());
     data.error_code == 0
         && data.diverging_epoch.end_offset < 0
-        && (!has_records || data.unknown_tags.read(tags::READ_FROM) == Some(end))
+        && (records_len(data) == 0 || data.unknown_tags.read(tags::READ_FROM) == Some(end))
+}
+
+fn records_len(data: &PartitionData) -> usize {
+    if let Records::Bytes(bytes) = &data.records { bytes.len() } else { 0 }
 }
 
 #[cfg(test)]
@@ -141,6 +147,7 @@ mod tests {
     use protocol::UnknownTags;
     use tokio::time::advance;
 
+    use super::super::link_meter::WINDOW;
     use super::*;
 
     const MS: Duration = Duration::from_millis(1);
@@ -159,7 +166,8 @@ mod tests {
         exchange(&mut pipeline, MS / 5).await;
         exchange(&mut pipeline, MS * 20).await;
         assert!(!pipeline.try_run(|| true), "one slow response of a near leader");
-        advance(DISTANCE_WINDOW).await;
+        advance(WINDOW).await;
+        exchange(&mut pipeline, MS * 20).await;
         assert!(!pipeline.try_run(|| false));
         assert!(pipeline.try_run(|| true));
         assert_eq!(pipeline.epoch(), Some(7));

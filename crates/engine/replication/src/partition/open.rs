@@ -227,7 +227,7 @@ impl Partition {
     }
 
     /// Returns for how long the partition's end has been unknown. After `replica.lag.time.max.ms` it counts as known: too few
-    /// replicas are in sync then, which may last, and consumers must be able to read what is committed.
+    /// replicas are in sync then, which may last.
     #[inline]
     pub(super) fn end_unknown_for(&self, open: &OpenPartition) -> Option<Duration> {
         let since = open.end_unknown_since?;

@@ -14,7 +14,7 @@ use storage::scrub::check_read;
 use storage::{AbortedTxn, Extent, ManagedLog, ReadBounds};
 
 use super::{Partition, PartitionError, State, failed};
-use crate::leader::Event;
+use crate::leader::{Event, Leader};
 use crate::throttle::Throttled;
 
 /// The offset up to which a reader sees records.
@@ -78,7 +78,7 @@ pub struct PartitionRead {
     pub preferred_read_replica: Option<BrokerId>,
     /// Set if the reader's log has diverged: the largest epoch that both may share, and its end offset here.
     pub diverging_epoch: Option<(LeaderEpoch, Offset)>,
-    /// Set while a new leader's `high_watermark` may be too low: the time since it began to lead.
+    /// Set while a new leader's `high_watermark` may be too low, and can advance: the time since it began to lead.
     pub end_unknown_for: Option<Duration>,
     /// Set if the reader is a throttled follower.
     pub throttled: Option<Throttled>,
@@ -332,7 +332,9 @@ impl Partition {
         let mut log = open.log.lock()?;
         let offsets = offsets(&mut log, open.high_watermark());
         let mut read = PartitionRead::empty(offsets, diverging_epoch(&log, request)?);
-        read.end_unknown_for = self.end_unknown_for(open);
+        // An ISR that is too small commits nothing, so there would be nothing to wait for.
+        read.end_unknown_for =
+            self.end_unknown_for(open).filter(|_| !open.leader().is_some_and(Leader::is_under_min_isr));
         if read.diverging_epoch.is_some() {
             return Ok(read);
         }

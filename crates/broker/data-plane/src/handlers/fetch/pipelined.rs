@@ -8,6 +8,8 @@
 //! For example, records 10 to 14 are on their way when a fetch with offset 10 gets its turn. It waits for record 15, and the follower
 //! still counts as having the log up to 10.
 //!
+//! A partition whose unacknowledged bytes reach the follower's limit is left out, because all others would queue behind it.
+//!
 //! Anything unusual ends the pipeline. The remaining fetches then get empty responses, and the next ordinary fetch reads from the
 //! follower's own positions. The follower's side is in `replica_fetchers/pipeline.rs`.
 
@@ -57,6 +59,10 @@ fn admit(context: &Context, request: &FetchRequest) -> Result<FetchContext, Erro
     locked.admit_pipelined(request.session_epoch, now.monotonic)?;
     for (key, new) in partition_params(request) {
         acknowledge(&mut locked, replica, &key, now.wall, |params| *params = new);
+    }
+    if !request.topics.is_empty() {
+        // The fetch that is waiting may have withheld records until this acknowledgement.
+        locked.watch.wake();
     }
     drop(locked);
     Ok(FetchContext::pipelined(session, request.session_id))

@@ -8,6 +8,7 @@
 use std::time::Duration;
 
 use diagnosis::clients::{Connection, Fetched, Occurrence, Reason, Resource};
+use model::Offset;
 use network::response::Response;
 use node::clock;
 use node::responses::endpoints;
@@ -77,11 +78,12 @@ impl Fetch {
             if partition.record_for_response(&result.found.outcome()) || self.session.is_full {
                 let mut data =
                     result.found.to_data(partition.key.partition, self.limits.isolation, result.bytes());
-                if let (Some(sent_end), Some(read)) = (&mut partition.sent_end, result.read())
+                if let (Some(sent_end), Some(read)) = (partition.sent_end, result.read())
                     && read.slice.is_some()
                 {
-                    data.unknown_tags.set(tags::READ_FROM, sent_end);
-                    sent_end.0 = sent_end.0.saturating_add_unsigned(read.offset_count);
+                    data.unknown_tags.set(tags::READ_FROM, &sent_end);
+                    let end = Offset(sent_end.0.saturating_add_unsigned(read.offset_count));
+                    partition.note_pipelined(end, result.bytes());
                 }
                 push(&mut responses, &partition.key, data);
                 match (result.parts, result.found) {

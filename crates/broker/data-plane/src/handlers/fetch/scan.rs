@@ -247,12 +247,19 @@ impl Fetch {
             watching.arm(sent_end.unwrap_or(params.fetch_offset), self.limits.isolation);
             requested.watching = Some(watching);
         }
-        let room = self.round.room(self.limits.max_bytes);
+        let is_withheld = requested.in_flight_bytes() >= self.in_flight_bytes_max;
+        let room = if is_withheld { Room::default() } else { self.round.room(self.limits.max_bytes) };
         let locate = || locate_one(partition, params, sent_end, room, self.limits, now);
         let found = try_nonblocking(|| self.locate_or_redirect(partition, requested, locate));
         self.round.is_cut_short = found.is_none();
-        let found =
-            if self.limits.replica.is_some() { found? } else { self.round.end_wait.filter(found?)? };
+        let mut found = found?;
+        if self.limits.replica.is_none() {
+            found = self.round.end_wait.filter(found, params.fetch_offset, self.limits.isolation)?;
+        }
+        if is_withheld && let ReadOutcome::Read(read) = &mut found {
+            // The fetch keeps waiting, for other partitions or for the acknowledgement.
+            read.available_bytes = 0;
+        }
         Some(self.hold(found))
     }
 }

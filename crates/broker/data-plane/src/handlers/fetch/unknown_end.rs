@@ -1,12 +1,13 @@
 //! Keeps consumers from seeing a partition's end move backwards.
 //!
 //! A leader that has just been elected or restarted may have 72 records, and a high watermark of 27 until they are synced and replicated
-//! again. A client that reads to the end would stop at 27. So the response waits for the end, whatever `max.wait.ms` says. If that takes
-//! long, the consumer gets NOT_LEADER_OR_FOLLOWER, as it did while the partition had no leader.
+//! again. A client that reads to the end would stop at 27. So a response that reaches offset 27 waits for the end, whatever `max.wait.ms`
+//! says. If that takes long, the consumer gets NOT_LEADER_OR_FOLLOWER, as it did while the partition had no leader.
 
 use std::time::Duration;
 
-use model::ErrorCode;
+use model::{ErrorCode, Offset};
+use replication::FetchIsolation;
 use tokio::time::Instant;
 
 use super::read::ReadOutcome;
@@ -29,10 +30,23 @@ impl EndWait {
         self.deadline.filter(|_| self.is_pending)
     }
 
-    /// Returns what a consumer may be told, or `None` if the partition must be checked again.
-    pub(super) fn filter(&mut self, found: ReadOutcome) -> Option<ReadOutcome> {
+    /// Returns what a consumer at `offset` may be told, or `None` if the partition must be checked again.
+    pub(super) fn filter(
+        &mut self,
+        found: ReadOutcome,
+        offset: Offset,
+        isolation: FetchIsolation,
+    ) -> Option<ReadOutcome> {
         let ReadOutcome::Read(read) = &found else { return Some(found) };
         let Some(unknown_for) = read.end_unknown_for else { return Some(found) };
+        let end = if isolation == FetchIsolation::TxnCommitted {
+            read.last_stable_offset
+        } else {
+            read.high_watermark
+        };
+        if offset.0.saturating_add_unsigned(read.offset_count) < end.0 {
+            return Some(found);
+        }
         let now = Instant::now();
         let waits = WAIT_MAX
             .checked_sub(unknown_for)
