@@ -28,3 +28,9 @@ fn a_power_cut_under_fuse_overlayfs_loses_nothing_acknowledged() {
 fn with_io_uring_disabled_a_node_survives_a_seccomp_filter_that_kills() {
     Tool::faults("without_io_uring").succeeds();
 }
+
+#[test]
+#[ignore = "tier 2: needs python"]
+fn an_empty_read_with_nowait_is_not_the_end_of_a_segment() {
+    Tool::faults("old_kernel").succeeds();
+}

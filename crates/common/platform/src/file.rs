@@ -2,8 +2,7 @@
 //!
 //! Each read or write is one system call: it may transfer fewer bytes than requested, or fail with `EINTR`.
 //!
-//! There is no sync here, because those of `std::fs::File` are right everywhere: on macOS both `sync_data` and `sync_all` use
-//! `F_FULLFSYNC`. A plain `fsync` would leave the data in the drive's cache there.
+//! The syncs of `std::fs::File` are durable everywhere: on macOS both `sync_data` and `sync_all` use `F_FULLFSYNC`.
 
 use std::io::IoSlice;
 use std::os::fd::AsFd;
@@ -116,6 +115,15 @@ pub fn begin_write_back(file: impl AsFd, from: u64, to: u64) {
 /// A write-back has failed. The next sync does not report that again.
 pub fn await_write_back(file: impl AsFd) -> std::io::Result<()> {
     Selected::await_write_back(file.as_fd())
+}
+
+/// Whether each durable sync flushes the drive's whole cache, as on macOS. [`sync_to_drive`] is much cheaper then.
+pub const SYNCS_FLUSH_DRIVE: bool = Selected::SYNCS_FLUSH_DRIVE;
+
+/// Sends a file or directory to its drive with a plain `fsync`. It is durable at the latest after the next durable sync of any file
+/// on that drive; see `F_FULLFSYNC` in Apple's fcntl(2).
+pub fn sync_to_drive(file: impl AsFd) -> std::io::Result<()> {
+    Ok(rustix::io::retry_on_intr(|| rustix::fs::fsync(&file))?)
 }
 
 /// Drops the file's pages from the page cache, except those that are dirty or mapped. Does nothing in the portable

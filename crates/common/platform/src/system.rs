@@ -71,6 +71,7 @@ pub(crate) trait System {
     fn sync_tree(path: &Path) -> io::Result<()>;
     /// The flag of `open` with which reads leave the access time alone, or 0.
     const NO_ACCESS_TIME: i32;
+    const SYNCS_FLUSH_DRIVE: bool;
     fn has_durable_writes(file: &File) -> bool;
     fn splits_appends(file: BorrowedFd<'_>) -> bool;
     fn can_sync_file_system(file: &File) -> bool;

@@ -336,11 +336,7 @@ impl Shared {
     }
 
     fn sync_dir(&self, dir: &Path) -> io::Result<()> {
-        match self.fs.sync_dir(dir) {
-            // The log has been deleted and its directory renamed, so nothing waits for this sync.
-            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
-            synced => synced,
-        }
+        unless_deleted(self.fs.sync_dir(dir))
     }
 
     fn take_offline(&self, error: &io::Error) {
@@ -376,6 +372,14 @@ impl Shared {
             tracing::warn!(log_dir = %self.dir.display(), %error, "failed to start a flush thread; flushes are delayed until it starts");
         };
         spawned.inspect_err(failed).ok()
+    }
+}
+
+/// Ignores that a log has been deleted and its directory renamed, because nothing waits for its sync then.
+fn unless_deleted(dir_synced: io::Result<()>) -> io::Result<()> {
+    match dir_synced {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+        synced => synced,
     }
 }
 

@@ -136,6 +136,13 @@ pub trait Fs: Send + Sync + Debug {
     /// # Errors
     /// After a failure the state of the entries is unknown, and the call must not be retried.
     fn sync_dir(&self, path: &Path) -> io::Result<()>;
+    /// Like [`File::sync_to_drive`], for the entries of a directory.
+    ///
+    /// # Errors
+    /// As with `sync_dir`.
+    fn sync_dir_to_drive(&self, path: &Path) -> io::Result<()> {
+        self.sync_dir(path)
+    }
     fn exists(&self, path: &Path) -> bool;
     /// Returns the length of a file without opening it.
     ///
@@ -147,10 +154,10 @@ pub trait Fs: Send + Sync + Debug {
     /// # Errors
     /// The OS error.
     fn modified(&self, path: &Path) -> io::Result<Millis>;
-    /// Returns a value that a file keeps across renames and reboots, and that its copies do not share. `None` if the file is missing
-    /// or there is no such value.
-    fn file_identity(&self, _path: &Path) -> Option<String> {
-        None
+    /// Returns the values that a file keeps across renames and reboots, and that its copies do not share, the most reliable first.
+    /// Each names its kind. There are none if the file is missing.
+    fn file_identities(&self, _path: &Path) -> Vec<String> {
+        Vec::new()
     }
     /// Reports the duration of a flush round, for metrics.
     fn observe_flush(&self, _duration: Duration) {}
@@ -240,6 +247,17 @@ pub trait File: Send + Sync + Debug {
     /// # Errors
     /// Written data may be permanently lost. A second call would not report that, so it must not be retried.
     fn sync_data(&self) -> io::Result<()>;
+    /// Returns whether each `sync_data` flushes the drive's whole cache, which makes `sync_to_drive` much cheaper.
+    fn syncs_flush_drive(&self) -> bool {
+        false
+    }
+    /// Like `sync_data`, but the data is durable only after the next `sync_data` of any file of this file system.
+    ///
+    /// # Errors
+    /// As with `sync_data`.
+    fn sync_to_drive(&self) -> io::Result<()> {
+        self.sync_data()
+    }
     /// Returns the number of files from which one `sync_file_system` is cheaper than a sync of each, or `None` if it is not supported.
     fn file_system_sync_min(&self) -> Option<usize> {
         None

@@ -63,6 +63,11 @@ impl SimFs {
         self.disk.lock().file_system_sync_min = Some(files);
     }
 
+    /// See [`File::syncs_flush_drive`]. [`Counts::syncs`] leaves out those that only reach the drive.
+    pub fn let_syncs_flush_drive(&self) {
+        self.disk.lock().drive_cache = Some(Vec::new());
+    }
+
     /// Flips bits of a file's stored and cached bytes, as a decaying disk does.
     ///
     /// # Errors
@@ -274,6 +279,13 @@ impl Fs for SimFs {
         self.change(Operation::Sync, |disk| disk.sync_dir(path))
     }
 
+    fn sync_dir_to_drive(&self, path: &Path) -> io::Result<()> {
+        let mut disk = self.disk.lock();
+        let dir = disk.lookup(path)?;
+        disk.drive_cache.iter_mut().for_each(|cache| cache.push(dir));
+        Ok(())
+    }
+
     fn exists(&self, path: &Path) -> bool {
         refuse("exists");
         self.disk.lock().lookup(path).is_ok()
@@ -403,7 +415,8 @@ impl File for SimFile {
         let mut is_attempted = false;
         let result = self.fs.change(Operation::Sync, |disk| {
             is_attempted = true;
-            disk.file_mut(self.node)?.sync_or_report()
+            disk.file_mut(self.node)?.sync_or_report()?;
+            disk.flush_drive()
         });
         if !is_attempted {
             let mut disk = self.fs.disk.lock();
@@ -411,6 +424,15 @@ impl File for SimFile {
             disk.file_mut(self.node)?.fail_sync();
         }
         result
+    }
+
+    fn syncs_flush_drive(&self) -> bool {
+        self.fs.disk.lock().drive_cache.is_some()
+    }
+
+    fn sync_to_drive(&self) -> io::Result<()> {
+        self.fs.disk.lock().drive_cache.iter_mut().for_each(|cache| cache.push(self.node));
+        Ok(())
     }
 
     fn file_system_sync_min(&self) -> Option<usize> {

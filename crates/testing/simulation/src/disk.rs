@@ -457,8 +457,8 @@ impl Fs for Disk {
     fn modified(&self, path: &Path) -> io::Result<Millis> {
         self.fs.modified(path)
     }
-    fn file_identity(&self, path: &Path) -> Option<String> {
-        self.fs.exists(path).then(|| self.identity.to_string())
+    fn file_identities(&self, path: &Path) -> Vec<String> {
+        self.fs.exists(path).then(|| self.identity.to_string()).into_iter().collect()
     }
     fn now(&self) -> Duration {
         platform::clock::precise()

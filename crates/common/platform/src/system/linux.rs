@@ -153,6 +153,8 @@ impl System for Linux {
         Ok(rustix::fs::syncfs(File::open(path)?)?)
     }
 
+    const SYNCS_FLUSH_DRIVE: bool = false;
+
     fn has_durable_writes(file: &File) -> bool {
         is_on(file, &[EXT4, XFS])
     }

@@ -9,8 +9,10 @@ mod tests;
 #[cfg_attr(target_vendor = "apple", path = "portable/apple.rs")]
 mod variant;
 
+use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::os::fd::{AsFd, BorrowedFd};
+use std::os::unix::fs::MetadataExt as _;
 use std::os::unix::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -62,6 +64,7 @@ impl System for Portable {
 
     const BOOT_ID_PATH: &str = "/nonexistent/boot_id";
     const NO_ACCESS_TIME: i32 = 0;
+    const SYNCS_FLUSH_DRIVE: bool = true;
     const DESCRIPTORS_PATH: &str = "/dev/fd";
     const DEVICE_ERRORS: &[Errno] = variant::DEVICE_ERRORS;
 
@@ -130,7 +133,7 @@ impl System for Portable {
 
     /// `sync` may return before it has written anything, and reports no errors, so each file is synced by itself.
     fn sync_tree(path: &Path) -> io::Result<()> {
-        visit_tree(path, &mut |path| File::open(path)?.sync_all())
+        send_tree_to_drives(path)?.iter().try_for_each(File::sync_all)
     }
 
     fn has_durable_writes(_: &File) -> bool {
@@ -222,6 +225,18 @@ fn read_ms(clock: libc::clockid_t) -> i64 {
     };
     assert_eq!(result, 0, "the system has clock {clock}");
     now.tv_sec.saturating_mul(1000).saturating_add(now.tv_nsec / 1_000_000)
+}
+
+/// Sends each file of a tree to its drive. Returns a file of each file system, whose sync then makes the others durable.
+fn send_tree_to_drives(root: &Path) -> io::Result<Vec<File>> {
+    let mut by_device = BTreeMap::new();
+    visit_tree(root, &mut |path| {
+        let file = File::open(path)?;
+        crate::file::sync_to_drive(&file)?;
+        by_device.insert(file.metadata()?.dev(), file);
+        Ok(())
+    })?;
+    Ok(by_device.into_values().collect())
 }
 
 /// Visits the directory `root`, the files and directories in it, and those of its ancestors that this process can have changed.

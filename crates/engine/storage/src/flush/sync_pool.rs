@@ -32,6 +32,7 @@ pub(super) struct SyncPool {
 enum Job {
     WriteBack(WriteBack),
     Sync(Arc<dyn File>),
+    SyncToDrive(Arc<dyn File>),
 }
 
 #[derive(Default)]
@@ -71,6 +72,11 @@ impl SyncPool {
     pub(super) fn sync(&self, files: Vec<Arc<dyn File>>) -> io::Result<()> {
         let helpers = files.len().saturating_sub(1);
         self.run(files.into_iter().map(Job::Sync).collect(), helpers)
+    }
+
+    /// Like `sync`, with [`File::sync_to_drive`].
+    pub(super) fn sync_to_drive(&self, files: &[Arc<dyn File>]) -> io::Result<()> {
+        self.run(files.iter().cloned().map(Job::SyncToDrive).collect(), files.len().saturating_sub(1))
     }
 
     fn run(&self, jobs: VecDeque<Job>, helpers: usize) -> io::Result<()> {
@@ -136,6 +142,7 @@ impl Shared {
                             Ok(())
                         }
                         Job::Sync(file) => file.sync_data(),
+                        Job::SyncToDrive(file) => file.sync_to_drive(),
                     })
                     .unwrap_or_else(|| Err(io::Error::other("a sync panicked")))
             });

@@ -207,6 +207,14 @@ impl Fs for RealFs {
         }
     }
 
+    fn sync_dir_to_drive(&self, path: &Path) -> io::Result<()> {
+        refuse("sync_dir_to_drive");
+        match fs::File::open(path) {
+            Ok(dir) if !self.is_ephemeral => platform::file::sync_to_drive(dir),
+            _ => self.sync_dir(path),
+        }
+    }
+
     fn exists(&self, path: &Path) -> bool {
         refuse("exists");
         path.exists()
@@ -224,16 +232,14 @@ impl Fs for RealFs {
         Ok(Millis(clamp::millis_i64(since_epoch)))
     }
 
-    fn file_identity(&self, path: &Path) -> Option<String> {
-        refuse("file_identity");
-        let metadata = fs::metadata(path).ok()?;
+    fn file_identities(&self, path: &Path) -> Vec<String> {
+        refuse("file_identities");
+        let Ok(metadata) = fs::metadata(path) else { return Vec::new() };
+        let created = metadata.created().ok().and_then(|created| created.duration_since(UNIX_EPOCH).ok());
+        let created = created.filter(|created| !created.is_zero() && !file_system::COPIES_KEEP_CREATION_TIME);
+        let created = created.map(|created| format!("created {}", created.as_nanos()));
         // Inode numbers are the second choice: they are reused, and some file systems assign new ones at every mount.
-        Some(match metadata.created().ok().and_then(|created| created.duration_since(UNIX_EPOCH).ok()) {
-            Some(created) if !created.is_zero() && !file_system::COPIES_KEEP_CREATION_TIME => {
-                format!("created {}", created.as_nanos())
-            }
-            _ => format!("inode {}", metadata.ino()),
-        })
+        created.into_iter().chain([format!("inode {}", metadata.ino())]).collect()
     }
 
     fn observe_flush(&self, duration: Duration) {
@@ -335,6 +341,8 @@ impl RealFile {
         let mut filled = 0;
         while let Some(rest) = buffer.get_mut(filled..).filter(|rest| !rest.is_empty()) {
             match read_cached_at(&self.file, rest, at + filled as u64) {
+                // Linux 5.9 and 5.10 can return 0 before the end of the file.
+                Ok(0) if at + (filled as u64) < self.len()? => return Ok(Cached::UpTo(filled)),
                 Ok(0) => break,
                 Ok(read) => filled += read,
                 Err(Errno::INTR) => {}
@@ -453,6 +461,15 @@ impl File for RealFile {
         let synced = if was_truncated { self.file.sync_all() } else { self.file.sync_data() };
         // Pages that failed to write stay readable but may be dropped at any time, so clear the marker.
         synced.inspect_err(|_| inode_marker::clear(&self.file))
+    }
+
+    fn syncs_flush_drive(&self) -> bool {
+        platform::file::SYNCS_FLUSH_DRIVE && !self.is_ephemeral
+    }
+
+    fn sync_to_drive(&self) -> io::Result<()> {
+        refuse("sync_to_drive");
+        platform::file::sync_to_drive(&self.file).inspect_err(|_| inode_marker::clear(&self.file))
     }
 
     fn file_system_sync_min(&self) -> Option<usize> {

@@ -112,6 +112,10 @@ impl Fs for WatchedFs {
         self.watch(path, || self.inner.sync_dir(path))
     }
 
+    fn sync_dir_to_drive(&self, path: &Path) -> io::Result<()> {
+        self.watch(path, || self.inner.sync_dir_to_drive(path))
+    }
+
     fn exists(&self, path: &Path) -> bool {
         self.watch(path, || self.inner.exists(path))
     }
@@ -124,8 +128,8 @@ impl Fs for WatchedFs {
         self.watch(path, || self.inner.modified(path))
     }
 
-    fn file_identity(&self, path: &Path) -> Option<String> {
-        self.inner.file_identity(path)
+    fn file_identities(&self, path: &Path) -> Vec<String> {
+        self.inner.file_identities(path)
     }
 
     fn observe_flush(&self, duration: Duration) {
@@ -225,6 +229,14 @@ impl File for WatchedFile {
 
     fn sync_data(&self) -> io::Result<()> {
         self.sync(|| self.unsynced_bytes.swap(0, Ordering::Relaxed), || self.file.sync_data())
+    }
+
+    fn syncs_flush_drive(&self) -> bool {
+        self.file.syncs_flush_drive()
+    }
+
+    fn sync_to_drive(&self) -> io::Result<()> {
+        self.sync(|| self.unsynced_bytes.swap(0, Ordering::Relaxed), || self.file.sync_to_drive())
     }
 
     fn file_system_sync_min(&self) -> Option<usize> {

@@ -91,6 +91,10 @@ impl Fs for ReservedFs {
         self.inner.sync_dir(path)
     }
 
+    fn sync_dir_to_drive(&self, path: &Path) -> io::Result<()> {
+        self.inner.sync_dir_to_drive(path)
+    }
+
     fn exists(&self, path: &Path) -> bool {
         self.inner.exists(path)
     }
@@ -103,8 +107,8 @@ impl Fs for ReservedFs {
         self.inner.modified(path)
     }
 
-    fn file_identity(&self, path: &Path) -> Option<String> {
-        self.inner.file_identity(path)
+    fn file_identities(&self, path: &Path) -> Vec<String> {
+        self.inner.file_identities(path)
     }
 
     fn observe_flush(&self, duration: Duration) {
@@ -178,6 +182,14 @@ impl File for ReservedFile {
     /// Never retried: whatever the cause, the data of a failed sync is lost.
     fn sync_data(&self) -> io::Result<()> {
         self.file.sync_data()
+    }
+
+    fn syncs_flush_drive(&self) -> bool {
+        self.file.syncs_flush_drive()
+    }
+
+    fn sync_to_drive(&self) -> io::Result<()> {
+        self.file.sync_to_drive()
     }
 
     fn file_system_id(&self) -> Option<u64> {

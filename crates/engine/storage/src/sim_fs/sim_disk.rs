@@ -30,6 +30,8 @@ pub(super) struct SimDisk {
     pub(super) journal_sizes: JournalSizes,
     pub(super) descriptor_limit: Option<usize>,
     pub(super) file_system_sync_min: Option<usize>,
+    /// If syncs flush the drive: the files and directories that its next flush makes durable.
+    pub(super) drive_cache: Option<Vec<NodeId>>,
     /// A file's sync has failed. As on Linux, the next sync of the file system reports that too.
     pub(super) has_unreported_error: bool,
     /// The number of failed `syncfs` calls. As on Linux, each descriptor that was open at a failure gets the error from its next `syncfs`.
@@ -102,6 +104,7 @@ impl SimDisk {
             journal_sizes: JournalSizes::TINY,
             descriptor_limit: None,
             file_system_sync_min: None,
+            drive_cache: None,
             has_unreported_error: false,
             failed_file_system_syncs: 0,
             is_cold: false,
@@ -284,7 +287,18 @@ impl SimDisk {
 
     /// Makes the entries of `dir` durable, but not the contents of its files.
     pub(super) fn sync_dir(&mut self, dir: &Path) -> io::Result<()> {
-        let dir = self.lookup(dir)?;
+        self.sync_entries(self.lookup(dir)?)
+    }
+
+    pub(super) fn flush_drive(&mut self) -> io::Result<()> {
+        let cached = self.drive_cache.as_mut().map(std::mem::take).unwrap_or_default();
+        cached.into_iter().try_for_each(|node| match self.file_mut(node) {
+            Ok(file) => file.sync_or_report(),
+            Err(_) => self.sync_entries(node),
+        })
+    }
+
+    fn sync_entries(&mut self, dir: NodeId) -> io::Result<()> {
         self.entries(dir)?;
         let touches = |change: &EntryChange| {
             [&change.removed, &change.added].into_iter().flatten().any(|(touched, _)| *touched == dir)

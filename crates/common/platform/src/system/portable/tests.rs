@@ -79,6 +79,9 @@ fn syncing_a_tree_covers_its_files_its_directories_and_its_parents() {
         visited,
         ["", "new", "new/copy", "new/copy/meta", "new/copy/orders-0", "new/copy/orders-0/log"]
     );
+    let flushed = send_tree_to_drives(&top.join("new/copy")).unwrap();
+    let device = top.metadata().unwrap().dev();
+    assert_eq!(flushed.iter().filter(|file| file.metadata().unwrap().dev() == device).count(), 1);
     Portable::sync_tree(&top.join("new/copy")).unwrap();
     assert_eq!(Portable::sync_tree(&top.join("missing")).unwrap_err().kind(), ErrorKind::NotFound);
 }

@@ -19,7 +19,7 @@ use crate::fs::Fs;
 use crate::log_manager::{METADATA_TOPIC, parse_dir_name};
 use crate::reserve::RESERVE_FILE;
 
-/// Contains its own [`Fs::file_identity`], which a copy does not keep.
+/// Contains the first of its own [`Fs::file_identities`], which a copy does not keep.
 pub(crate) const IDENTITY: &str = ".identity";
 /// Created by an operator to declare a directory restored. A volume snapshot keeps file identities, so nothing else reveals it.
 pub const RESTORED: &str = ".restored";

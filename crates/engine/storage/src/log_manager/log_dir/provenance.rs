@@ -69,7 +69,7 @@ impl Provenance {
             of_kafka: load(UNVERIFIED_KAFKA)?,
             is_dirty: false,
         };
-        let has_identities = fs.file_identity(&dir.join(META_PROPERTIES)).is_some();
+        let has_identities = !fs.file_identities(&dir.join(META_PROPERTIES)).is_empty();
         if has(RESTORED) || has(JOURNAL_LOST) {
             remove_if_exists(fs, &dir.join(CLEAN_SHUTDOWN))?;
             remove_if_exists(fs, &dir.join(COPIED_MARKER))?;
@@ -220,7 +220,10 @@ fn all_logs(fs: &dyn Fs, dir: &Path) -> io::Result<Offsets> {
 fn is_copy(fs: &dyn Fs, dir: &Path) -> io::Result<bool> {
     let path = dir.join(IDENTITY);
     let text = unless_malformed(load_text(fs, &path)).map_err(io::Error::other)?.unwrap_or_default();
-    Ok(text.strip_suffix('\n').zip(fs.file_identity(&path)).is_some_and(|(stored, actual)| stored != actual))
+    let Some(stored) = text.strip_suffix('\n') else { return Ok(false) };
+    // A file can gain a better kind of identity, as on NFS after a kernel upgrade.
+    let identities = fs.file_identities(&path);
+    Ok(!identities.is_empty() && identities.iter().all(|identity| identity != stored))
 }
 
 /// Creates a new file each time, so that an earlier run's backup is detected even if it overwrites this file in place. It replaces
@@ -229,7 +232,7 @@ fn write_identity(fs: &dyn Fs, dir: &Path) -> io::Result<()> {
     let temporary = dir.join(format!("{IDENTITY}.tmp"));
     remove_if_exists(fs, &temporary)?;
     let file = fs.open(&temporary, Open::CreateNew)?;
-    if let Some(identity) = fs.file_identity(&temporary) {
+    if let Some(identity) = fs.file_identities(&temporary).first() {
         file.write_at(&[IoSlice::new(format!("{identity}\n").as_bytes())], 0)?;
         file.sync_data()?;
     }

@@ -39,6 +39,22 @@ fn logs_are_written_recovered_and_closed_within_few_descriptors_and_syncs() {
 }
 
 #[test]
+fn the_first_records_of_many_logs_flush_the_drive_once() {
+    let fs = SimFs::with_descriptor_limit(10_000);
+    fs.let_syncs_flush_drive();
+    let logs = open(&fs, &["/a"]);
+    let before = fs.counts().syncs;
+    (0..100).for_each(|number| append(&create(&logs, &partition("orders", number), 7)));
+    logs.sync_active(&logs.dirs()[0], u32::MAX);
+    assert_eq!(fs.counts().syncs - before, 1);
+    let logs = open(&fs.only_synced(), &["/a"]);
+    for number in 0..100 {
+        let log = create(&logs, &partition("orders", number), 7);
+        assert_eq!(log.lock().unwrap().log_end_offset(), Offset(1));
+    }
+}
+
+#[test]
 fn a_failed_sync_of_the_file_system_reaches_each_log_directory_on_it() {
     let fs = SimFs::new();
     fs.set_file_system_sync_min(1);

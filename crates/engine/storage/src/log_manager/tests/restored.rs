@@ -461,7 +461,7 @@ fn a_renamed_directory_is_an_original_and_a_copy_is_restored() {
     std::fs::create_dir(&copy).unwrap();
     std::fs::copy(renamed.join(META_PROPERTIES), copy.join(META_PROPERTIES)).unwrap();
     // File times have the resolution of a clock tick.
-    let identity = |dir: &Path| RealFs::default().file_identity(&dir.join(".identity"));
+    let identity = |dir: &Path| RealFs::default().file_identities(&dir.join(".identity")).into_iter().next();
     while identity(&copy).is_none_or(|it| Some(it) == identity(&renamed)) {
         drop(std::fs::remove_file(copy.join(".identity")));
         std::fs::copy(renamed.join(".identity"), copy.join(".identity")).unwrap();
@@ -472,6 +472,18 @@ fn a_renamed_directory_is_an_original_and_a_copy_is_restored() {
     logs.clear_restored();
     drop(logs);
     assert!(!open_on_disk(&copy).is_restored());
+}
+
+#[test]
+fn a_directory_whose_files_gain_birth_times_is_an_original() {
+    use std::os::unix::fs::MetadataExt as _;
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join(".identity");
+    for (shift, is_restored) in [(0, false), (1, true)] {
+        drop(open_on_disk(dir.path()));
+        std::fs::write(&path, format!("inode {}\n", path.metadata().unwrap().ino() + shift)).unwrap();
+        assert_eq!(open_on_disk(dir.path()).is_restored(), is_restored);
+    }
 }
 
 #[test]
