@@ -66,6 +66,22 @@ pub fn answer<S: Message>(
     }
 }
 
+/// Like [`answer`], for a request that may wait for the group's other members, for minutes. `respond` must keep nothing of the request.
+pub fn answer_after_rebalance<S: Message>(
+    context: impl Into<RequestContext>,
+    submitted: Submitted<GroupResponse>,
+    respond: impl FnOnce(Outcome) -> S + Send + 'static,
+) -> Reply {
+    let context = context.into();
+    match submitted {
+        Submitted::Later(pending) if pending.awaits_shard() => {
+            let timeout_ms = commit_timeout_ms(&context.node.config);
+            context.park(async move { respond(pending.outcome(timeout_ms).await) })
+        }
+        submitted => answer(context, submitted, respond),
+    }
+}
+
 /// Like [`answer`], for a request that covers several groups or shards. The outcomes are in the order of
 /// `submitted`.
 pub fn answer_all<S: Message>(

@@ -18,6 +18,7 @@ use config::{Config, ConfigKey, Value, broker_value, keys};
 use model::{BrokerId, Millis, TopicPartition};
 use node::clock;
 use node::live_configs::LiveConfigs;
+use node::memory::BufferLimits;
 use parking_lot::{Condvar, Mutex};
 use replication::ReplicaManager;
 use storage::cleaner::{CleanedLog, CleanerOptions, CleanerReport, LogCleaner, Pace, Uncleanable};
@@ -45,6 +46,7 @@ pub(crate) struct LogCleaning {
     replicas: Arc<ReplicaManager>,
     log_manager: Arc<LogManager>,
     throttle: Throttle,
+    limits: BufferLimits,
     /// Whether each thread is running, by thread index.
     running: Mutex<Vec<bool>>,
     /// Wakes sleeping threads at shutdown.
@@ -100,6 +102,7 @@ impl LogCleaning {
             replicas: Arc::clone(replicas),
             log_manager: Arc::clone(log_manager),
             throttle: Throttle::default(),
+            limits: BufferLimits::of(config),
             running: Mutex::default(),
             stopping: Condvar::new(),
             cleaner_stats: Mutex::default(),
@@ -264,10 +267,14 @@ impl LogCleaning {
                 _ => 0.0,
             }
         };
+        let dedupe: &str = keys::LOG_CLEANER_DEDUPE_BUFFER_SIZE;
+        let is_set = self.config.is_set(dedupe)
+            || [&dynamic.broker, &dynamic.cluster_default].iter().any(|layer| layer.get(dedupe).is_some());
+        let dedupe_bytes_max = if is_set { u64::MAX } else { self.limits.key_map_bytes as u64 };
         Settings {
             options: CleanerOptions {
                 threads: (number(keys::LOG_CLEANER_THREADS) as usize).min(THREADS_MAX),
-                dedupe_buffer_bytes: number(keys::LOG_CLEANER_DEDUPE_BUFFER_SIZE) as u64,
+                dedupe_buffer_bytes: (number(dedupe) as u64).min(dedupe_bytes_max),
                 load_factor: number(keys::LOG_CLEANER_IO_BUFFER_LOAD_FACTOR),
                 io_buffer_bytes: number(keys::LOG_CLEANER_IO_BUFFER_SIZE) as u64,
             },

@@ -32,7 +32,7 @@ use crate::node::Node;
 
 pub use origin::{Origin, client_id_of, java_host};
 pub use permissions::denial;
-pub use resources::{Resources, Scheduler};
+pub use resources::{FREE_BYTES_MAX, HANDLER_BYTES_PER_DECODED_BYTE, Resources, Scheduler};
 pub use service_context::ServiceContext;
 pub use usage::Usage;
 
@@ -75,7 +75,9 @@ pub async fn settle(mut reply: Reply) -> Option<Response> {
         match reply {
             Reply::Now(response) => return Some(response),
             Reply::Deferred(deferred) => reply = deferred.await,
-            Reply::Overlapping { response, .. } | Reply::Exclusive(response) => return response.await,
+            Reply::Overlapping { response, .. } | Reply::Exclusive(response) | Reply::Parked(response) => {
+                return response.await;
+            }
             Reply::Nothing { .. } | Reply::Close(_) | Reply::CloseQuietly(_) => return None,
         }
     }
@@ -90,12 +92,15 @@ impl RequestContext {
         Requester { principal: Arc::clone(&self.principal), host: self.origin.ip, client_id }
     }
 
-    /// Decodes the body.
+    /// Decodes the body, and releases the memory that was reserved for the worst case.
     ///
     /// # Errors
     /// The bytes are not a valid request of this type.
     pub fn decode<Q: Message>(&self, mut input: Decoder) -> protocol::wire::Result<Q> {
-        Q::read(&mut input, self.api_version)
+        let (encoded_bytes, budget) = (input.remaining(), input.budget_left());
+        let request = Q::read(&mut input, self.api_version)?;
+        self.resources.fit_to_decoded(encoded_bytes + self.client_id.len(), budget - input.budget_left());
+        Ok(request)
     }
 
     /// Decodes, handles and answers a request that needs no wait.
@@ -158,6 +163,20 @@ impl RequestContext {
 
     pub fn reply_later<S: Message>(self, response: impl Future<Output = S> + Send + 'static) -> Reply {
         Reply::Exclusive(Box::pin(async move { self.encode(&response.await, Vec::new()) }))
+    }
+
+    /// Like [`Self::reply_later`], for a `response` that waits for other clients and keeps nothing of the request. The wait takes
+    /// nothing from the memory budget.
+    pub fn park<S: Message>(mut self, response: impl Future<Output = S> + Send + 'static) -> Reply {
+        self.release_frame();
+        self.resources.shrink_to(0);
+        Reply::Parked(Box::pin(async move { self.encode(&response.await, Vec::new()) }))
+    }
+
+    /// Replaces this context's slices of the frame, which would keep all of it in memory, with copies.
+    pub fn release_frame(&mut self) {
+        self.client_id = self.client_id.as_str().into();
+        self.subject = self.subject.as_ref().map(|subject| subject.map(Str::from));
     }
 
     /// Encodes the response frame. `slices` are spliced in, in order, where the message has record

@@ -15,17 +15,46 @@ const DECOMPRESSION_BYTES_PER_CORE: usize = 12 << 20;
 
 #[must_use]
 pub fn memory_budget(config: &Config) -> Arc<MemoryBudget> {
-    let positive = |key| usize::try_from(config.get_long(key)).ok().filter(|bytes| *bytes > 0);
+    MemoryBudget::new(budget_bytes(config), positive(config.get_long(keys::QUEUED_MAX_REQUEST_BYTES)))
+}
+
+fn budget_bytes(config: &Config) -> usize {
     let default = || MemoryBudget::default_limit_bytes(available_to_process());
-    let limit_bytes = positive(keys::OTTLA_MEMORY_BUDGET_BYTES).unwrap_or_else(default);
-    MemoryBudget::new(limit_bytes, positive(keys::QUEUED_MAX_REQUEST_BYTES))
+    positive(config.get_long(keys::OTTLA_MEMORY_BUDGET_BYTES)).unwrap_or_else(default)
+}
+
+fn positive(bytes: i64) -> Option<usize> {
+    usize::try_from(bytes).ok().filter(|bytes| *bytes > 0)
+}
+
+/// Limits on the default sizes of buffers that are outside the budget's shares. An explicit setting is not limited.
+#[derive(Clone, Copy, Debug)]
+pub struct BufferLimits {
+    /// The cleaner's key maps. With less, it keeps keys in a file.
+    pub key_map_bytes: usize,
+    /// One response to a replica fetcher.
+    pub replica_fetch_bytes: usize,
+    /// Each of the two caches of records in remote storage, and the parts being uploaded.
+    pub remote_cache_bytes: usize,
+}
+
+impl BufferLimits {
+    #[must_use]
+    pub fn of(config: &Config) -> Self {
+        let budget = budget_bytes(config);
+        Self {
+            key_map_bytes: budget / 4,
+            replica_fetch_bytes: budget / 8,
+            remote_cache_bytes: (budget / 8).clamp(2 << 20, 64 << 20),
+        }
+    }
 }
 
 /// Sizes the process-wide caches for this machine's CPU cores, as far as the budget allows.
 pub fn size_caches(budget: &MemoryBudget) {
     let cores = std::thread::available_parallelism().map_or(1, usize::from);
     let scale = cache_scale(cores, budget.limit_bytes());
-    BufferPool::shared().set_scale(scale);
+    BufferPool::shared().set_limit((scale * BufferPool::DEFAULT_BYTES).min(budget.limit_bytes() / 4));
     MapCache::of_process().set_scale(scale);
     model::compression::pool::set_limit(
         (cores * DECOMPRESSION_BYTES_PER_CORE).min(budget.limit_bytes() / 16),

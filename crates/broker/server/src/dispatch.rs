@@ -6,7 +6,7 @@
 //! Cheap requests are handled inline. Others first wait for memory, and then run in the compute pool
 //! (`cost.rs`).
 
-mod cost;
+pub(crate) mod cost;
 
 use std::future::Future;
 use std::net::{IpAddr, SocketAddr};

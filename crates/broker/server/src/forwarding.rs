@@ -27,12 +27,15 @@ use protocol::{ApiKey, Decoder};
 use tokio::time::Instant;
 
 use crate::api_table::ApiTable;
+use crate::dispatch::cost;
 
 /// Below the clients' default request timeout of 30 s.
 const FORWARD_TIMEOUT: Duration = Duration::from_secs(25);
 const RETRY_INTERVAL: Duration = Duration::from_millis(50);
 /// Added to the retry interval for each KiB of the request, so that retries resend at most about 1 MiB a second.
 const RETRY_INTERVAL_PER_KIB: Duration = Duration::from_millis(1);
+/// Handler memory per byte of a request while it is forwarded: its envelope, and the encoded response.
+const FORWARDING_BYTES_FACTOR: usize = 8;
 /// APIs whose responses do not begin with `throttle_time_ms`.
 const THROTTLE_TIME_NOT_FIRST: [ApiKey; 4] = [
     ApiKey::CreateDelegationToken,
@@ -54,6 +57,7 @@ pub(crate) fn forward(
         if (steps.check_local)(&context, input.clone()).await {
             return settle(apis.route(context, input).ok()?).await;
         }
+        context.resources.shrink_to(frame.len() * FORWARDING_BYTES_FACTOR);
         let deadline = Instant::now() + FORWARD_TIMEOUT;
         let retry_interval =
             RETRY_INTERVAL + RETRY_INTERVAL_PER_KIB * u32::try_from(frame.len() >> 10).unwrap_or(u32::MAX);
@@ -78,6 +82,7 @@ pub(crate) fn forward(
             }
             tokio::time::sleep(pause).await;
         }
+        context.resources.hold_anew(cost::handler_bytes(frame.len())).await;
         settle(apis.route(context, input).ok()?).await
     }))
 }

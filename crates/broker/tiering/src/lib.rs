@@ -54,6 +54,7 @@ use config::{Config, keys};
 use metadata::MetadataImage;
 use model::{Millis, Uuid};
 use node::internal_topics::remote_log_metadata::tiered_topic;
+use node::memory::BufferLimits;
 use node::topic_writer::TopicWriter;
 use node::{Node, clock};
 use parking_lot::Mutex;
@@ -178,7 +179,10 @@ impl Tiering {
         let copy_quota = Arc::new(Throttle::default());
         let pace = Arc::clone(&copy_quota);
         let url = config.get_optional_str(keys::OTTLA_REMOTE_STORAGE).unwrap_or_default();
+        let cache_bytes = BufferLimits::of(config).remote_cache_bytes;
         let options = StoreOptions {
+            data_cache_bytes: cache_bytes,
+            index_cache_bytes: cache_bytes / 2,
             copy_pace: Some(Arc::new(move |bytes: usize| {
                 let wait = pace.wait().unwrap_or_default();
                 pace.record(bytes);
@@ -197,7 +201,7 @@ impl Tiering {
             remote_state: RemoteState::default(),
             position: ReplayPositions::new(&node.live),
             end_offset_batcher: EndOffsetBatcher::default(),
-            remote_read_cache: RemoteReadCache::default(),
+            remote_read_cache: RemoteReadCache::new(cache_bytes),
             busy: Mutex::default(),
             start_permits: Arc::new(Semaphore::new(STARTING_TASKS_MAX)),
             lag_warning: Mutex::default(),

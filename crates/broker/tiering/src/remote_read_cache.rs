@@ -134,10 +134,10 @@ fn requested_part(mut batches: RemoteBatches, request: RemoteReadRequest) -> Rem
     batches
 }
 
-impl Default for RemoteReadCache {
-    fn default() -> Self {
+impl RemoteReadCache {
+    pub(super) fn new(bytes_max: usize) -> Self {
         Self {
-            entries: Mutex::default(),
+            entries: Mutex::new(CacheEntries::new(bytes_max)),
             turn: Semaphore::new(1),
             lease_turn: Semaphore::new(1),
             freed: Notify::new(),

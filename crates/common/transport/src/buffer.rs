@@ -26,8 +26,8 @@ struct Class {
 #[derive(Debug)]
 pub struct BufferPool {
     classes: [Class; 6],
-    /// Factor for each class's `kept_max`.
-    scale: AtomicUsize,
+    /// Each class's `kept_max` is scaled by the ratio of this to [`Self::DEFAULT_BYTES`].
+    limit_bytes: AtomicUsize,
 }
 
 impl BufferPool {
@@ -49,13 +49,16 @@ impl BufferPool {
                 class((4 << 20) + (96 << 10), 4),
                 class(11 << 20, 2),
             ],
-            scale: AtomicUsize::new(1),
+            limit_bytes: AtomicUsize::new(Self::DEFAULT_BYTES),
         }
     }
 
-    /// Lets the pool keep `scale` times its default of 60 MiB.
-    pub fn set_scale(&self, scale: usize) {
-        self.scale.store(scale, Ordering::Relaxed);
+    /// The memory that the pool keeps at most, unless it is told otherwise.
+    pub const DEFAULT_BYTES: usize = 60 << 20;
+
+    /// Lets the pool keep about `bytes`.
+    pub fn set_limit(&self, bytes: usize) {
+        self.limit_bytes.store(bytes, Ordering::Relaxed);
     }
 
     /// The largest buffer that is allocated on the basis of a frame's declared size. A larger one grows as
@@ -99,7 +102,7 @@ impl BufferPool {
         let Some(class) = self.class_for(bytes.len()) else { return };
         class.is_used.store(true, Ordering::Relaxed);
         let mut free = class.free.lock();
-        if free.len() < class.kept_max * self.scale.load(Ordering::Relaxed) {
+        if free.len() < class.kept_max * self.limit_bytes.load(Ordering::Relaxed) / Self::DEFAULT_BYTES {
             free.push(bytes);
         }
     }
@@ -185,10 +188,10 @@ mod tests {
     }
 
     #[test]
-    fn a_scaled_pool_keeps_more_buffers() {
+    fn the_limit_decides_how_many_buffers_are_kept() {
         let pool = Arc::new(BufferPool::new());
-        for (scale, kept) in [(1, 8), (2, 16)] {
-            pool.set_scale(scale);
+        for (mib, kept) in [(8, 1), (60, 8), (120, 16)] {
+            pool.set_limit(mib << 20);
             drop([1 << 20; 20].map(|len| pool.take(len)));
             assert_eq!(pool.classes[3].free.lock().len(), kept);
         }

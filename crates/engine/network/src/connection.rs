@@ -74,6 +74,8 @@ pub enum Reply {
     },
     /// The second stage of any other request. The next request starts after it, as clients expect.
     Exclusive(ResponseFuture),
+    /// Like `Exclusive`, for a long wait that keeps no slice of the frame. The frame stops counting against the memory budget.
+    Parked(ResponseFuture),
     /// The request has no response (produce with acks=0). The next request is not read for `muted_for`.
     Nothing {
         muted_for: Duration,
@@ -91,6 +93,7 @@ impl fmt::Debug for Reply {
             Self::Deferred(_) => "Deferred",
             Self::Overlapping { .. } => "Overlapping",
             Self::Exclusive(_) => "Exclusive",
+            Self::Parked(_) => "Parked",
             Self::Nothing { .. } => "Nothing",
             Self::Close(_) => "Close",
             Self::CloseQuietly(_) => "CloseQuietly",
@@ -414,6 +417,9 @@ impl Connection<'_> {
     }
 
     fn enqueue(&mut self, reply: Reply, now: Instant) -> Result<(), End> {
+        if matches!(reply, Reply::Parked(_)) {
+            self.frame_memory = None;
+        }
         match reply {
             Reply::Now(mut response) => {
                 if let Some(stamp) = &mut response.stamp {
@@ -427,7 +433,7 @@ impl Connection<'_> {
                 self.mute(muted_for);
                 self.in_flight.push_back(InFlight::Waiting(response, now));
             }
-            Reply::Exclusive(future) => {
+            Reply::Exclusive(future) | Reply::Parked(future) => {
                 self.in_flight.push_back(InFlight::Waiting(future, now));
                 self.exclusive = true;
             }

@@ -59,9 +59,9 @@ struct Inner {
     spanning_aborts: Arc<LoadingCache<PieceKey, Arc<[AbortedTxn]>>>,
 }
 
-/// Maximum number of upload parts in memory.
+/// Number of upload parts in memory. They take no more than the data cache, except for the first.
 const PARTS_MAX: usize = 8;
-/// Maximum number of concurrent chunk reads.
+/// Number of concurrent chunk reads. They take a quarter as much as the data cache, except for the first two.
 const READS_MAX: usize = 16;
 /// Size of the `spanning_aborts` cache, enough for roughly ten thousand segments.
 const SPANNING_ABORTS_BYTES_MAX: usize = 4 << 20;
@@ -74,7 +74,7 @@ pub struct StoreOptions {
     /// Checked against the store's marker. A store of another cluster is rejected.
     pub cluster_id: String,
     pub credentials: Credentials,
-    /// Size of the segment data cache. Reads in flight use up to 16 MiB more.
+    /// Size of the segment data cache. It also limits the reads and uploads in flight.
     pub data_cache_bytes: usize,
     /// Size of the index cache (`remote.log.index.file.cache.total.size.bytes`).
     pub index_cache_bytes: usize,
@@ -227,13 +227,14 @@ impl RemoteStore {
     }
 
     fn with_objects(objects: Objects, options: &StoreOptions) -> Self {
+        let cache_mib = options.data_cache_bytes >> 20;
         let inner = Inner {
             objects,
             cluster_id: options.cluster_id.clone(),
             id: Mutex::default(),
             copy_pace: options.copy_pace.clone(),
-            parts: Arc::new(Semaphore::new(PARTS_MAX)),
-            reads: Arc::new(Semaphore::new(READS_MAX)),
+            parts: Arc::new(Semaphore::new((cache_mib / 8).clamp(1, PARTS_MAX))),
+            reads: Arc::new(Semaphore::new((cache_mib / 4).clamp(2, READS_MAX))),
             chunks: LoadingCache::new(options.data_cache_bytes),
             indexes: LoadingCache::new(options.index_cache_bytes / 4 * 3),
             index_parts: LoadingCache::new(options.index_cache_bytes / 4),

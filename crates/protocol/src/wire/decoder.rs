@@ -74,6 +74,12 @@ impl Decoder {
         Err(Error::Varint)
     }
 
+    /// Returns the bytes that decoding may still allocate.
+    #[must_use]
+    pub fn budget_left(&self) -> usize {
+        self.budget
+    }
+
     /// Charges a heap allocation to the budget.
     pub(crate) fn charge(&mut self, bytes: usize) -> Result<()> {
         self.budget = self.budget.checked_sub(bytes).ok_or(Error::Budget)?;

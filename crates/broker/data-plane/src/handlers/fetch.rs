@@ -122,20 +122,25 @@ fn start(mut fetch: Fetch, wait: Duration) -> Reply {
         };
     }
     let deadline = Instant::now() + wait;
-    if fetch.session.is_from_follower && fetch.context.resources.is_offloaded() {
-        // The estimate for decoding is several times what the wait needs, and would keep the other fetchers' requests out.
-        let uncounted = if fetch.session.is_kept { 0 } else { fetch.session.due_len };
-        fetch.context.resources.try_hold(uncounted * SLOT_BYTES);
+    // The request has been dropped, and a session that is kept has memory of its own.
+    let needed_bytes = if fetch.session.is_kept { 0 } else { fetch.session.due_len * SLOT_BYTES };
+    let (takes_reports, is_large) = (fetch.takes_reports, fetch.context.resources.is_offloaded());
+    if fetch.session.is_from_follower && is_large {
+        // Unlike shrinking, this lets the response go ahead while clients leave theirs unread.
+        fetch.context.resources.try_hold(needed_bytes);
+    } else {
+        fetch.context.resources.shrink_to(needed_bytes);
     }
-    let takes_reports = fetch.takes_reports;
-    if takes_reports {
-        // The id is a slice of the frame, which stops counting against the memory budget.
-        fetch.context.request.client_id = fetch.context.client_id.as_str().into();
+    if takes_reports || is_large {
+        fetch.context.request.release_frame();
+        fetch.rack = fetch.rack.as_deref().map(Str::from);
     }
     let response = Box::pin(fetch.finish(deadline));
-    // Reports are further requests on the connection.
     if takes_reports {
+        // Reports are further requests on the connection.
         Reply::Overlapping { response, muted_for: Duration::ZERO }
+    } else if is_large {
+        Reply::Parked(response)
     } else {
         Reply::Exclusive(response)
     }

@@ -152,7 +152,7 @@ fn reply_when_committed(
 ) -> Reply {
     // These strings are slices of the frame. Copying them frees it while the records are replicated: otherwise frames that wait
     // for a follower could hold the memory that the follower's fetch needs.
-    context.request.client_id = context.client_id.as_str().into();
+    context.request.release_frame();
     response.responses.iter_mut().for_each(|topic| topic.name = topic.name.as_str().into());
     let pool = (entries > INLINE_ENTRIES_MAX).then(|| Arc::clone(&context.resources));
     let muted_for = context.charge_appended();

@@ -9,6 +9,7 @@ use indexmap::IndexMap;
 use model::{BrokerEpoch, BrokerId, ErrorCode, LeaderEpoch, Offset, Uuid, clamp};
 use network::peer::{ExpectedNode, PeerClient, PeerError, PeerOptions};
 use node::live_configs::LiveConfigs;
+use node::memory::BufferLimits;
 use protocol::header::decode_response;
 use protocol::messages::fetch::{
     FetchPartition, FetchRequest, FetchResponse, FetchTopic, ForgottenTopic, PartitionData, ReplicaState,
@@ -47,11 +48,15 @@ impl FetchSettings {
     pub(super) fn of(config: &Config) -> Self {
         let max_wait_ms = config.get_int(keys::REPLICA_FETCH_WAIT_MAX_MS).max(0);
         let timeout_ms = config.get_int(keys::REPLICA_SOCKET_TIMEOUT_MS).max(0);
+        let mut max_bytes = config.get_int(keys::REPLICA_FETCH_RESPONSE_MAX_BYTES);
+        if !config.is_set(keys::REPLICA_FETCH_RESPONSE_MAX_BYTES) {
+            max_bytes = max_bytes.min(clamp::count_i32(BufferLimits::of(config).replica_fetch_bytes));
+        }
         Self {
             listener_name: config.inter_broker_listener_name(),
             max_wait_ms,
             min_bytes: config.get_int(keys::REPLICA_FETCH_MIN_BYTES),
-            max_bytes: config.get_int(keys::REPLICA_FETCH_RESPONSE_MAX_BYTES),
+            max_bytes,
             partition_max_bytes: config.get_int(keys::REPLICA_FETCH_MAX_BYTES),
             silence_max: Duration::from_millis(timeout_ms.unsigned_abs().into()),
         }

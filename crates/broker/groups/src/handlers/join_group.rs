@@ -46,7 +46,7 @@ pub(super) fn handle(mut context: Context, input: Decoder) -> protocol::wire::Re
             supports_skipping_assignment: version >= SKIP_ASSIGNMENT_SINCE,
         },
     );
-    Ok(replies::answer(context, submitted, move |outcome| respond(version, outcome)))
+    Ok(replies::answer_after_rebalance(context, submitted, move |outcome| respond(version, outcome)))
 }
 
 fn refused(member_id: Str) -> JoinGroupResponse {

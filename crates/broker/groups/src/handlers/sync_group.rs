@@ -31,7 +31,7 @@ pub(super) fn handle(mut context: Context, input: Decoder) -> protocol::wire::Re
     let group_id = request.group_id.clone();
     let request = GroupRequest::SyncGroup { client: replies::client(&context), request };
     let submitted = context.service.coordinator.submit(&group_id, request);
-    Ok(replies::answer(context, submitted, respond))
+    Ok(replies::answer_after_rebalance(context, submitted, respond))
 }
 
 fn respond(outcome: Outcome) -> SyncGroupResponse {

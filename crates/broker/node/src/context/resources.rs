@@ -7,13 +7,19 @@ use std::task::{Context, Poll, Waker};
 
 use network::api_id::ApiId;
 use network::compute::{Job, JobOptions, Lane, Tenant};
-use network::connection::{Reply, ReplyFuture};
+use network::connection::{Reply, ReplyFuture, ResponseFuture};
 use network::memory::{Kind, Reservation};
 use parking_lot::Mutex;
 use protocol::ApiKey;
 
 use super::{RequestContext, Usage};
 
+/// Handler memory per byte of a decoded request: the request itself, working state, and a response entry for each of its entries.
+pub const HANDLER_BYTES_PER_DECODED_BYTE: usize = 8;
+/// Handler memory per byte of the frame, in addition: copies of its strings and records.
+const HANDLER_BYTES_PER_ENCODED_BYTE: usize = 4;
+/// Requests up to this size never wait for handler memory, so that heartbeats pass when the budget is exhausted.
+pub const FREE_BYTES_MAX: usize = 512;
 /// Bytes that [`RequestContext::reserve`] always grants, and the step in which it takes more from the budget.
 const RESERVE_STEP_BYTES: usize = 64 << 10;
 /// Encoded responses up to this size do not count against the budget.
@@ -33,6 +39,8 @@ pub struct Resources {
 struct HandlerMemory {
     /// Covers the decoded request and a response of proportional size.
     estimate: Option<Reservation>,
+    /// The size of `estimate` when it was last held. Shrinking it for a wait does not make the response smaller.
+    estimated_bytes: usize,
     /// Covers what the handler asked for with [`RequestContext::reserve`].
     extra: Option<Reservation>,
     extra_used_bytes: usize,
@@ -55,7 +63,8 @@ impl Resources {
         if !self.try_hold(bytes) {
             let (mut reservation, bytes) = (self.reservation(Kind::Handlers), bytes.min(self.bytes_max()));
             reservation.grow(bytes, bytes).await;
-            self.memory.lock().estimate = Some(reservation);
+            let mut memory = self.memory.lock();
+            (memory.estimate, memory.estimated_bytes) = (Some(reservation), bytes);
         }
     }
 
@@ -73,7 +82,28 @@ impl Resources {
                 memory.estimate = Some(reservation);
             }
         }
+        memory.estimated_bytes = memory.estimate.as_ref().map_or(0, Reservation::bytes);
         true
+    }
+
+    /// Releases what is held for handling the request beyond `bytes`.
+    pub fn shrink_to(&self, bytes: usize) {
+        self.memory.lock().estimate.iter_mut().for_each(|reservation| reservation.shrink(bytes));
+    }
+
+    /// Releases what is held for handling the request, and waits for `bytes` instead.
+    pub async fn hold_anew(&self, bytes: usize) {
+        self.memory.lock().estimate = None;
+        self.hold(bytes).await;
+    }
+
+    pub(super) fn fit_to_decoded(&self, encoded_bytes: usize, decoded_bytes: usize) {
+        if encoded_bytes > FREE_BYTES_MAX {
+            self.shrink_to(
+                encoded_bytes * HANDLER_BYTES_PER_ENCODED_BYTE
+                    + decoded_bytes * HANDLER_BYTES_PER_DECODED_BYTE,
+            );
+        }
     }
 
     /// Returns an empty reservation on the connection's account.
@@ -171,20 +201,23 @@ impl Scheduler {
             Some(usage) => usage.watch(reply),
             None => reply,
         };
+        let offloaded = |response| -> ResponseFuture {
+            let job = self.resources.offload(self.job_options(lane), response);
+            Box::pin(async move { job.await.flatten() })
+        };
         match reply {
             Reply::Exclusive(response) if self.resources.is_offloaded() => {
-                let job = self.resources.offload(self.job_options(lane), response);
-                Reply::Exclusive(Box::pin(async move { job.await.flatten() }))
+                Reply::Exclusive(offloaded(response))
             }
+            Reply::Parked(response) if self.resources.is_offloaded() => Reply::Parked(offloaded(response)),
             reply => reply,
         }
     }
 
     /// Ordinary produce and fetch requests continue while other clients leave their responses unread.
     fn job_options(&self, lane: Lane) -> JobOptions {
-        let held_bytes = self.resources.memory.lock().estimate.as_ref().map_or(0, Reservation::bytes);
         let is_ordinary = matches!(self.api_key, ApiId::Kafka(ApiKey::Produce | ApiKey::Fetch))
-            && held_bytes < SMALL_HANDLER_BYTES;
+            && self.resources.memory.lock().estimated_bytes < SMALL_HANDLER_BYTES;
         JobOptions { lane, needs_response_memory: !is_ordinary }
     }
 }

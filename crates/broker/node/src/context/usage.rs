@@ -87,6 +87,7 @@ impl Usage {
                 Reply::Overlapping { response: self.timed(response), muted_for }
             }
             Reply::Exclusive(response) => Reply::Exclusive(self.timed(response)),
+            Reply::Parked(response) => Reply::Parked(self.timed(response)),
             other => other,
         }
     }

@@ -4,6 +4,7 @@ use network::compute::Lane;
 use network::memory::{Kind, MemoryBudget};
 use node::Node;
 use node::api::ApiSpec;
+use node::context::{FREE_BYTES_MAX, HANDLER_BYTES_PER_DECODED_BYTE};
 use protocol::ApiKey;
 use protocol::wire::{BUDGET_BASE, BUDGET_FACTOR};
 
@@ -17,12 +18,8 @@ pub(super) const INLINE_DECODED_BYTES_MAX: usize = INLINE_BYTES_MAX * BUDGET_FAC
 const INLINE_METADATA_PARTITIONS_MAX: usize = 1000;
 /// Larger requests use the heavy lane.
 const LIGHT_BYTES_MAX: usize = 64 << 10;
-/// Requests up to this size never wait for handler memory, so that heartbeats pass when the budget is exhausted.
-const FREE_BYTES_MAX: usize = 512;
-/// Handler memory per byte of a request: the decoded request, working state, and a response entry for each entry of the request.
+/// Handler memory per byte of a request, until decoding shows what it needs.
 const HANDLER_BYTES_FACTOR: usize = 64;
-/// Handler memory per byte of the decoded request, for requests so large that [`HANDLER_BYTES_FACTOR`] is capped by the budget.
-const HANDLER_BYTES_PER_DECODED_BYTE: usize = 8;
 
 /// Decoded bytes that a bare partition number counts as, so that [`HANDLER_BYTES_PER_DECODED_BYTE`] covers its entry in the response.
 pub(super) const NUMBER_DECODED_BYTES: usize = 32;
@@ -46,7 +43,7 @@ pub(super) fn lane(frame_len: usize) -> Lane {
 }
 
 /// Returns the memory to reserve before the request is decoded.
-pub(super) fn handler_bytes(frame_len: usize) -> usize {
+pub(crate) fn handler_bytes(frame_len: usize) -> usize {
     if frame_len <= FREE_BYTES_MAX { 0 } else { frame_len.saturating_mul(HANDLER_BYTES_FACTOR) }
 }
 

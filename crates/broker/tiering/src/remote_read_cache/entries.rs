@@ -30,9 +30,6 @@ use tokio::time::Instant;
 
 use crate::Key;
 
-/// Limit on the cached records of all readers, including reads in progress.
-const BYTES_MAX: usize = 64 << 20;
-const LEASED_BYTES_MAX: usize = BYTES_MAX / 4 * 3;
 /// Bounds on the size of one remote read, whatever the reader requested.
 const READ_BYTES_MIN: usize = 64 << 10;
 const READ_BYTES_MAX: usize = 8 << 20;
@@ -56,8 +53,10 @@ const RETAINED_FOR_MAX: Duration = Duration::from_secs(300);
 /// truncation, or an unclean election.
 pub(super) type CacheKey = ((Key, LeaderEpoch, bool), Offset);
 
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(super) struct CacheEntries {
+    /// Limit on the cached records of all readers, including reads in progress.
+    bytes_max: usize,
     entries: BTreeMap<CacheKey, CacheEntry>,
     /// Set while all entries are in use: none can be evicted before this time, unless one is released.
     full_until: Option<Instant>,
@@ -193,6 +192,14 @@ impl CacheEntry {
 }
 
 impl CacheEntries {
+    pub(super) fn new(bytes_max: usize) -> Self {
+        Self { bytes_max, entries: BTreeMap::new(), full_until: None }
+    }
+
+    fn leased_bytes_max(&self) -> usize {
+        self.bytes_max / 4 * 3
+    }
+
     /// Returns the records at the key's offset, and whether the lookup has released the entry before them.
     pub(super) fn lookup(&mut self, cache_key: CacheKey, now: Instant) -> (Found, bool) {
         let (log, offset) = cache_key;
@@ -257,7 +264,7 @@ impl CacheEntries {
         let leased = self.entries.values().filter(|entry| entry.is_leased && entry.is_protected(now));
         // The minimum keeps small leases from using up the entries.
         let bytes: usize = leased.map(|entry| entry.bytes.max(READ_BYTES_MIN)).sum();
-        if bytes < LEASED_BYTES_MAX { Ok(()) } else { Err(self.next_change(now)) }
+        if bytes < self.leased_bytes_max() { Ok(()) } else { Err(self.next_change(now)) }
     }
 
     /// Reserves space for an awaited entry: `max_bytes`, or less if there are many readers. `is_lease_awaited` leaves the next
@@ -273,13 +280,15 @@ impl CacheEntries {
         now: Instant,
     ) -> Result<Reservation, Instant> {
         let readers = self.entries.values().filter(|entry| entry.is_protected(now)).count().max(1);
-        let max_bytes = max_bytes.min(LEASED_BYTES_MAX / readers).clamp(READ_BYTES_MIN, READ_BYTES_MAX);
+        // One read must fit beside the leases.
+        let share = (self.leased_bytes_max() / readers).min(self.bytes_max / 8);
+        let max_bytes = max_bytes.min(share).clamp(READ_BYTES_MIN, READ_BYTES_MAX);
         let mut bytes = self.bytes();
-        if bytes + max_bytes > BYTES_MAX {
+        if bytes + max_bytes > self.bytes_max {
             let is_evictable = |entry: &&mut CacheEntry| entry.bytes > 0 && !entry.is_protected(now);
             let mut evictable: Vec<_> = self.entries.values_mut().filter(is_evictable).collect();
             evictable.sort_by_key(|entry| Reverse((!entry.is_passed, entry.used_at)));
-            while bytes + max_bytes > BYTES_MAX {
+            while bytes + max_bytes > self.bytes_max {
                 let Some(entry) = evictable.pop() else { return Err(self.next_change(now)) };
                 bytes -= entry.bytes;
                 (entry.state, entry.bytes) = (State::Evicted, 0);

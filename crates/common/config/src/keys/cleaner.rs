@@ -12,7 +12,7 @@ config_keys! {
     /// I/O limit for compaction, in bytes per second read and written.
     LOG_CLEANER_IO_MAX_BYTES_PER_SECOND = "log.cleaner.io.max.bytes.per.second",
         double().default("1.7976931348623157E308").cluster_wide().medium();
-    /// Total memory for the key maps of all cleaner threads, in bytes.
+    /// Total memory for the key maps of all cleaner threads, in bytes. Unless it is set, at most a quarter of the memory budget.
     LOG_CLEANER_DEDUPE_BUFFER_SIZE = "log.cleaner.dedupe.buffer.size",
         long().default("134217728").cluster_wide().medium();
     /// Memory for compaction I/O buffers, in bytes.

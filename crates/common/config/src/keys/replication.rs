@@ -28,7 +28,7 @@ config_keys! {
         int().default("1000").at_least(0).medium();
     /// Minimum bytes that a follower's fetch waits for.
     REPLICA_FETCH_MIN_BYTES = "replica.fetch.min.bytes", int().default("1").high();
-    /// Maximum size of a response to a follower's fetch.
+    /// Maximum size of a response to a follower's fetch. Unless it is set, at most an eighth of the memory budget.
     REPLICA_FETCH_RESPONSE_MAX_BYTES = "replica.fetch.response.max.bytes",
         int().default("10485760").at_least(0).medium();
     /// Number of connections over which a follower fetches from each leader.

@@ -43,6 +43,12 @@ impl<Response> Pending<Response> {
         Self { writer, state: State::Answered(response, end) }
     }
 
+    /// Returns whether the shard has yet to respond. It has kept nothing of the request then, except copies.
+    #[must_use]
+    pub fn awaits_shard(&self) -> bool {
+        matches!(self.state, State::Asked(_))
+    }
+
     /// Waits for the response and for the records that it depends on to be committed. The wait for the shard
     /// is unbounded; the wait for replication is limited to `commit_timeout_ms`.
     ///

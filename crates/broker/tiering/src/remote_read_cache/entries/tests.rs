@@ -7,6 +7,14 @@ use model::Uuid;
 use super::*;
 
 const MIB: usize = 1 << 20;
+const BYTES_MAX: usize = 64 * MIB;
+const LEASED_BYTES_MAX: usize = BYTES_MAX / 4 * 3;
+
+impl Default for CacheEntries {
+    fn default() -> Self {
+        Self::new(BYTES_MAX)
+    }
+}
 
 fn cache_key(partition: usize, offset: i64) -> CacheKey {
     (((Uuid([1; 16]), partition as i32), LeaderEpoch(0), false), Offset(offset))
