@@ -16,8 +16,8 @@ use virtual_os::elapsed;
 use crate::clients::connect;
 use crate::faults::DiskFault::Hung;
 use crate::faults::NetworkFault::{
-    BrokenLink, Firewall, Isolation, NoReplication, OneWayLoss, RejectedReplication, SilentConnections,
-    SlowLinks, StaleMetadata, VotersOnly,
+    BadResolvers, BrokenLink, Firewall, Isolation, NoReplication, OneWayLoss, RejectedReplication,
+    SilentConnections, SlowLinks, StaleMetadata, VotersOnly,
 };
 use crate::faults::ProcessFault::{Kill, Pause, PowerCut, Stop};
 use crate::faults::{Fault, active_controller, choose_victim};
@@ -79,6 +79,7 @@ fn possible_faults(world: &World) -> Vec<Fault> {
         SlowLinks(260),
         SlowLinks(700),
         SilentConnections,
+        BadResolvers,
     ];
     // It has many forms.
     links.extend([Firewall; 4]);

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use crate::host::{self, Signal};
 use crate::scheduler::Caller;
-use crate::state::{Kind, Link, MachineId, Phase, ProcessId, State, Status};
+use crate::state::{Kind, Link, MachineId, Phase, ProcessId, Resolver, State, Status};
 
 /// Runs `main` in a new simulation, on a machine named `main`. Time stops when it returns, and the threads that are left never
 /// run again. They are not freed either.
@@ -149,6 +149,10 @@ impl Machine {
         caller().state().links.insert((self.0, other.0), link);
     }
 
+    pub fn set_resolver(self, resolver: Resolver) {
+        caller().state().machines[self.0].resolver = resolver;
+    }
+
     /// Drops all further packets of the connections that are open between two machines. New connections work.
     pub fn silence_connections(self, other: Self) {
         let mut state = caller().state();
@@ -167,6 +171,7 @@ impl Machine {
         let mut state = caller().state();
         let (own, theirs) = (state.machines[self.0].address, state.machines[other.0].address);
         (state.machines[self.0].address, state.machines[other.0].address) = (theirs, own);
+        (state.machines[self.0].former_address, state.machines[other.0].former_address) = (own, theirs);
     }
 }
 

@@ -27,4 +27,4 @@ pub use control::{
     Machine, Process, current_process, elapsed, open_file, run, set_preemption, settle, step_wall_clock,
 };
 pub use host::without_address_randomization;
-pub use state::Link;
+pub use state::{Link, Resolver};

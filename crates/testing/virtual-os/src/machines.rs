@@ -3,7 +3,9 @@
 use std::net::Ipv4Addr;
 use std::time::Duration;
 
-use crate::state::{Fd, Link, MachineId, MachineState, ProcessId, ProcessState, State, Status, ThreadId};
+use crate::state::{
+    Fd, Link, MachineId, MachineState, ProcessId, ProcessState, Resolver, State, Status, ThreadId,
+};
 
 const FIRST_EPHEMERAL_PORT: u16 = 32_768;
 const LATENCY_MICROS: (i64, i64) = (50, 400);
@@ -21,6 +23,8 @@ impl State {
         self.machines.push(MachineState {
             name: name.to_owned(),
             address,
+            former_address: address,
+            resolver: Resolver::default(),
             is_on: true,
             next_port: 0,
             skew_ms: 0,
@@ -39,9 +43,24 @@ impl State {
         self.processes[self.threads[thread].process].machine
     }
 
-    pub(crate) fn resolve(&self, name: &str) -> Option<Ipv4Addr> {
-        let named = self.machines.iter().find(|machine| machine.name == name).map(|machine| machine.address);
-        named.or_else(|| (name == "localhost").then_some(Ipv4Addr::LOCALHOST))
+    /// Looks up `name` on the machine `from`. Returns the time that this takes, and the addresses or the error of `getaddrinfo`.
+    pub(crate) fn resolve(&self, from: MachineId, name: &str) -> (Duration, Result<Vec<Ipv4Addr>, i32>) {
+        if name == "localhost" {
+            return (Duration::ZERO, Ok(vec![Ipv4Addr::LOCALHOST]));
+        }
+        let own = &self.machines[from];
+        let resolver = if own.name == name { Resolver::default() } else { own.resolver };
+        let answer = match self.machines.iter().find(|machine| machine.name == name) {
+            _ if resolver.fails => Err(libc::EAI_AGAIN),
+            None => Err(libc::EAI_NONAME),
+            Some(machine) => {
+                let silent = (0..resolver.silent_addresses).map(|last| Ipv4Addr::new(10, 255, 0, last));
+                Ok(silent
+                    .chain([if resolver.is_stale { machine.former_address } else { machine.address }])
+                    .collect())
+            }
+        };
+        (resolver.delay, answer)
     }
 
     pub(crate) fn ephemeral_port(&mut self, machine: MachineId) -> u16 {

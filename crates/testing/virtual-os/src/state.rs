@@ -88,11 +88,26 @@ pub(crate) enum Status {
 pub(crate) struct MachineState {
     pub(crate) name: String,
     pub(crate) address: Ipv4Addr,
+    /// Its address before the last change.
+    pub(crate) former_address: Ipv4Addr,
+    pub(crate) resolver: Resolver,
     pub(crate) is_on: bool,
     pub(crate) next_port: u16,
     /// How far both of its clocks are ahead.
     pub(crate) skew_ms: i64,
     pub(crate) distance: Duration,
+}
+
+/// How a machine's look-ups of other machines' names behave.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Resolver {
+    pub delay: Duration,
+    /// No name server responds.
+    pub fails: bool,
+    /// The answer is the address that the machine had before its last change.
+    pub is_stale: bool,
+    /// The number of addresses before the right one, at which nothing responds.
+    pub silent_addresses: u8,
 }
 
 /// What happens to the packets that one machine sends to another.

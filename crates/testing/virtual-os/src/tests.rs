@@ -10,7 +10,7 @@ use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::time::{sleep, timeout};
 
-use crate::{Link, Machine, Process, current_process, elapsed, run, set_preemption};
+use crate::{Link, Machine, Process, Resolver, current_process, elapsed, run, set_preemption};
 
 const SECOND: Duration = Duration::from_secs(1);
 
@@ -165,5 +165,24 @@ fn a_skewed_machine_shows_another_time_but_waits_as_long() {
         let theirs = receiver.recv().unwrap();
         assert_eq!(SystemTime::now().duration_since(theirs).unwrap().as_secs(), 60);
         assert_eq!(elapsed().as_secs(), 10);
+    });
+}
+
+#[test]
+fn look_ups_can_be_slow_stale_or_failing_and_have_several_addresses() {
+    simulate(|| {
+        use std::net::ToSocketAddrs as _;
+        let look_up = |resolver| {
+            Machine::named("main").unwrap().set_resolver(resolver);
+            ("one", 0).to_socket_addrs().map(Vec::from_iter)
+        };
+        let [one, two] = ["one", "two"].map(Machine::new);
+        let before = look_up(Resolver::default()).unwrap();
+        one.swap_addresses(two);
+        assert_ne!(look_up(Resolver::default()).unwrap(), before);
+        assert!(look_up(Resolver { fails: true, ..Resolver::default() }).is_err());
+        let found = look_up(Resolver { delay: SECOND, fails: false, is_stale: true, silent_addresses: 2 });
+        assert_eq!(found.unwrap()[2..], before);
+        assert!(elapsed() >= SECOND);
     });
 }

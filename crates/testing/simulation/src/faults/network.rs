@@ -1,9 +1,9 @@
-//! Faults of links, mostly those of one node.
+//! Faults of links and name resolution, mostly those of one node.
 
 use std::time::Duration;
 
 use tracing::info;
-use virtual_os::{Link, Machine};
+use virtual_os::{Link, Machine, Resolver};
 
 use crate::nodes::Node;
 use crate::plan::{BROKER_PORT, CONTROLLER_PORT};
@@ -33,12 +33,16 @@ pub(crate) enum NetworkFault {
     /// Open connections fail, and new ones work.
     SilentConnections,
     BadClientLink,
+    /// Open connections fail, and the nodes' look-ups are slow, fail, or begin with silent addresses.
+    BadResolvers,
+    /// Open connections fail, and the node's look-ups give outdated addresses.
+    StaleResolver,
 }
 
 use NetworkFault::*;
 
 impl NetworkFault {
-    pub(super) const ALL: [Self; 13] = [
+    pub(super) const ALL: [Self; 15] = [
         Isolation,
         OneWayLoss,
         BrokenLink,
@@ -52,19 +56,36 @@ impl NetworkFault {
         BadLinks,
         SilentConnections,
         BadClientLink,
+        BadResolvers,
+        StaleResolver,
     ];
 
     pub(super) async fn strike(self, world: &World, node: &Node, duration: Duration) {
         let (links, link) = (self.links(world, node), self.link());
         let names: Vec<_> =
             links.iter().map(|(from, to)| format!("{} to {}", from.name(), to.name())).collect();
-        if self == SilentConnections {
+        let resolvers = self.resolvers(world, node);
+        resolvers.iter().for_each(|(machine, resolver)| machine.set_resolver(*resolver));
+        if matches!(self, SilentConnections | BadResolvers | StaleResolver) {
             links.iter().for_each(|(from, to)| from.silence_connections(*to));
         }
-        info!(?names, ?link, "links change");
+        info!(?names, ?link, ?resolvers, "links change");
         links.iter().for_each(|(from, to)| from.set_link(*to, link));
         world.endure(duration).await;
         links.iter().for_each(|(from, to)| from.set_link(*to, Link::default()));
+        resolvers.iter().for_each(|(machine, _)| machine.set_resolver(Resolver::default()));
+    }
+
+    fn resolvers(self, world: &World, node: &Node) -> Vec<(Machine, Resolver)> {
+        let bad = || {
+            let delay = Duration::from_secs(pick(&[0, 5, 10]));
+            Resolver { delay, fails: one_in(3), is_stale: false, silent_addresses: pick(&[0, 1, 2]) }
+        };
+        match self {
+            BadResolvers => world.nodes.iter().map(|node| (node.machine, bad())).collect(),
+            StaleResolver => vec![(node.machine, Resolver { is_stale: true, ..Resolver::default() })],
+            _ => Vec::new(),
+        }
     }
 
     /// Returns the senders and receivers that the fault concerns.
@@ -82,7 +103,8 @@ impl NetworkFault {
             Isolation if one_in(2) => {
                 both_ways(&[&others[..], &[world.clients, world.store.machine]].concat())
             }
-            Isolation | StaleMetadata | SlowLinks(_) | BadLinks | SilentConnections => both_ways(&others),
+            Isolation | StaleMetadata | SlowLinks(_) | BadLinks | SilentConnections | BadResolvers
+            | StaleResolver => both_ways(&others),
             OneWayLoss | Firewall => pick(&[between(&own, &others), between(&others, &own)]),
             BrokenLink => both_ways(&others[..1]),
             VotersOnly => between(&machines(&|id| !world.plan.controllers.contains(&id)), &own),
@@ -108,7 +130,7 @@ impl NetworkFault {
             }
             BadLinks => bad,
             BadClientLink => pick(&[cut, bad]),
-            SilentConnections => Link::default(),
+            SilentConnections | BadResolvers | StaleResolver => Link::default(),
         }
     }
 }

@@ -71,15 +71,24 @@ replace! {
     fn shutdown(fd: Fd, how: c_int) -> c_int, |caller| if is_virtual(fd) => caller.enter().shut_down(fd).map(|()| 0);
     fn getaddrinfo(name: *const c_char, service: *const c_char, hints: *const addrinfo, found: *mut *mut addrinfo) -> c_int,
     |caller| if true => {
-        let Some(address) = caller.enter().resolve(&CStr::from_ptr(name).to_string_lossy()) else {
-            return Ok(libc::EAI_NONAME);
+        let state = caller.enter();
+        let (delay, answer) = state.resolve(state.machine_of(caller.thread), &CStr::from_ptr(name).to_string_lossy());
+        let until = state.now + delay;
+        drop(if delay.is_zero() { state } else { caller.block(state, Some(until)).0 });
+        let addresses = match answer {
+            Ok(addresses) => addresses,
+            Err(code) => return Ok(code),
         };
-        let resolved = Box::leak(Box::new(Resolved { info: std::mem::zeroed(), address: encode(SocketAddrV4::new(address, 0)) }));
-        resolved.info.ai_family = libc::AF_INET;
-        resolved.info.ai_socktype = libc::SOCK_STREAM;
-        resolved.info.ai_addrlen = size_of::<sockaddr_in>() as socklen_t;
-        resolved.info.ai_addr = (&raw mut resolved.address).cast();
-        *found = std::ptr::from_mut(resolved).cast();
+        *found = std::ptr::null_mut();
+        for address in addresses.into_iter().rev() {
+            let resolved = Box::leak(Box::new(Resolved { info: std::mem::zeroed(), address: encode(SocketAddrV4::new(address, 0)) }));
+            resolved.info.ai_family = libc::AF_INET;
+            resolved.info.ai_socktype = libc::SOCK_STREAM;
+            resolved.info.ai_addrlen = size_of::<sockaddr_in>() as socklen_t;
+            resolved.info.ai_addr = (&raw mut resolved.address).cast();
+            resolved.info.ai_next = *found;
+            *found = std::ptr::from_mut(resolved).cast();
+        }
         Ok(0)
     };
     fn getnameinfo(address: usize, len: socklen_t, name: usize, name_len: socklen_t, service: usize, service_len: socklen_t, flags: c_int) -> c_int,
@@ -93,10 +102,12 @@ replace! {
 }
 
 #[unsafe(no_mangle)]
-unsafe extern "C" fn freeaddrinfo(found: *mut addrinfo) {
-    match crate::scheduler::Caller::current() {
-        Some(_) => drop(unsafe { Box::from_raw(found.cast::<Resolved>()) }),
-        None => unsafe { original!(freeaddrinfo(*mut addrinfo) -> ())(found) },
+unsafe extern "C" fn freeaddrinfo(mut found: *mut addrinfo) {
+    if crate::scheduler::Caller::current().is_none() {
+        return unsafe { original!(freeaddrinfo(*mut addrinfo) -> ())(found) };
+    }
+    while !found.is_null() {
+        found = unsafe { Box::from_raw(found.cast::<Resolved>()) }.info.ai_next;
     }
 }
 
