@@ -8,6 +8,7 @@ import subprocess
 import sys
 import tempfile
 from collections import defaultdict
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
 from dataclasses import dataclass
 from functools import partial
@@ -25,6 +26,8 @@ class Load:
     generator_options: str
     # Titles by the generator's names.
     figures: dict[str, str]
+    # Whether a bulk writer fills the links meanwhile.
+    is_saturated: bool = False
 
 
 LATENCY = {"ack_p50_ms": "median acknowledgement, ms", "ack_p90_ms": "90th percentile, ms"}
@@ -34,7 +37,10 @@ LOADS = {
     "busy": Load("2,000 records/s", "-p 3 -c 50 -B 0 -s 100 -P -r 2000", LATENCY),
     "small-batches": Load("five batches of 16 KiB in flight", "-p 1", {"MB_per_s": "MB/s"}),
     "large-batches": Load("five batches of 1 MB in flight", "-p 1 -B 1000000 -M 1024", {"MB_per_s": "MB/s"}),
+    "beside-bulk": Load("5 records/s beside a topic that fills the link", "-t small -B 0 -s 100 -P -r 5 -w 3 -d 8", LATENCY | {"bulk_MB_per_s": "that topic's MB/s"}, True),
 }
+BULK_OPTIONS = "-t bulk -B 1000000 -w 3 -d 9"
+BULK_LINK_MEGABITS = 80
 # The kernel then grows the buffers as it does for Ottla.
 TUNED = dict.fromkeys(["socket.send.buffer.bytes", "socket.receive.buffer.bytes", "replica.socket.receive.buffer.bytes"], -1)
 SYSTEMS = ["ottla", "kafka", "kafka-tuned", "baseline"]
@@ -58,6 +64,18 @@ class System(RoutedCluster):
         os.sync()
         return report
 
+    def run_beside_bulk(self, options: str) -> Report:
+        """Both topics have the same leader, whose followers' links are the bottleneck."""
+        self.enter_client_network()
+        for topic in ["small", "bulk"]:
+            self.create_topic(topic, [self.nodes])
+        for follower in self.nodes[1:]:
+            self.limit_bandwidth(follower, BULK_LINK_MEGABITS)
+        with ThreadPoolExecutor() as pool:
+            bulk, small = pool.map(self.run, [BULK_OPTIONS, options])
+        self.heal()
+        return small | {"bulk_MB_per_s": bulk["MB_per_s"]}
+
     def warm_up(self) -> None:
         best = 0.0
         for _ in range(WARM_UPS_MAX):
@@ -72,7 +90,8 @@ def compare(systems: list[System], load: Load, round_trip_ms: float, rounds: int
     reports: defaultdict[str, list[Report]] = defaultdict(list)
     for _ in range(rounds):
         for system in systems:
-            reports[system.name].append(system.run(f"{load.generator_options} -w 2 -d 3"))
+            run = system.run_beside_bulk if load.is_saturated else system.run
+            reports[system.name].append(run(f"-w 2 -d 3 {load.generator_options}"))
     for figure, title in (load.figures | COSTS).items():
         medians = [f"{statistics.median(report[figure] for report in passes):.4g}" for passes in reports.values()]
         print(f"| {round_trip_ms:g} ms | {load.title}: {title} | {' | '.join(medians)} |", flush=True)

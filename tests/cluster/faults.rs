@@ -17,3 +17,33 @@ fn a_record_with_the_sequence_of_an_aborted_one_is_not_lost() {
         "librdkafka did not reuse the sequence:\n{output}"
     );
 }
+
+#[test]
+#[ignore = "tier 2: needs root, java, netns, python"]
+fn a_cluster_with_host_names_survives_the_everyday_faults_of_a_network() {
+    Tool::faults("host_names").succeeds();
+}
+
+#[test]
+#[ignore = "tier 2: needs python"]
+fn consumers_do_not_wait_after_an_election_below_the_minimum_isr() {
+    Tool::faults("election_below_min_isr").succeeds();
+}
+
+#[test]
+#[ignore = "tier 2: needs python"]
+fn waiting_requests_leave_the_smallest_budget_to_others() {
+    Tool::faults("waiting_requests").succeeds();
+}
+
+#[test]
+#[ignore = "tier 2: needs openssl, python"]
+fn a_bucket_with_a_private_ca_is_reached_with_credentials_that_bypass_the_proxy() {
+    Tool::faults("bucket_access").succeeds();
+}
+
+#[test]
+#[ignore = "tier 2: needs python"]
+fn a_mixed_life_fits_into_256_mib() {
+    Tool::faults("mixed_life").succeeds();
+}

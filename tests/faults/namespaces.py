@@ -178,6 +178,12 @@ class RoutedCluster(Cluster):
         self._router.ip(f"link set slow mtu {MTU} txqueuelen 10000 up", "route add default dev slow table 100", *rules)
         return line
 
+    def limit_bandwidth(self, node: int, megabits: int) -> None:
+        """Limits what the node receives per second. Packets queue for up to 20 ms."""
+        queue = ["dev", f"to-{node}", "root"]
+        self._router.run("tc", "qdisc", "add", *queue, "tbf", "rate", f"{megabits}mbit", "burst", "32kb", "latency", "20ms")
+        self._repairs.append(lambda: self._router.run("tc", "qdisc", "del", *queue))
+
     def pause(self, node: int) -> None:
         process = self.processes[node]
         process.send_signal(signal.SIGSTOP)
