@@ -126,7 +126,8 @@ fn has_batch_of(
     Ok(false)
 }
 
-/// Returns the first offset of the earliest transaction that is open at `offset`, or `offset` if there is none.
+/// Returns the first offset of the earliest transaction that is open at `offset`, or `offset` if there is none. Without
+/// a snapshot of the first segment's beginning, any earlier record may belong to one.
 pub(crate) fn first_undecided_at(
     segments: &[Segment],
     offset: Offset,
@@ -134,6 +135,9 @@ pub(crate) fn first_undecided_at(
 ) -> Result<Offset, StorageError> {
     let Some(first) = segments.first() else { return Ok(offset) };
     let (from, mut producers) = load_snapshot_up_to(first.location(), offset)?;
+    if from < first.base_offset {
+        return Ok(Offset(0));
+    }
     replay(segments, from, offset, &mut producers, Appended::By(now))?;
     Ok(producers.first_undecided_offset().unwrap_or(offset))
 }

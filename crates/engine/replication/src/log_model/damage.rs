@@ -164,6 +164,8 @@ impl World {
                 it.node(role).harmed.iter_mut().for_each(|it| it.is_condemned = !has_copy);
                 Ok(())
             });
+            // A change that fails before its first write would otherwise fail in every round.
+            self.node(role).free_disk();
         }
         panic!("the log stays damaged: {last_error:?}");
     }

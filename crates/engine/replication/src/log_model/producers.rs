@@ -37,11 +37,12 @@ impl World {
                     return Ok(());
                 }
                 (Err(AppendError::TooLargeForSegment { .. }), _) => return Ok(()),
-                // The log knows the producer only from a later marker, so the client takes a new epoch.
+                // The log knows the producer only from a later marker, or its last batch was damaged and then deleted before its
+                // repair. So the client takes a new epoch.
                 (Err(AppendError::Producer(ProducerError::OutOfOrderSequence { .. })), Some(it))
                     if it.sequence > 0
                         && open.is_none()
-                        && id < TRANSACTIONAL
+                        && (id < TRANSACTIONAL || self.nodes[Role::Leader as usize].harmed.is_some())
                         && self.may_forget_data_of(id) =>
                 {
                     producer = Some(Producer { id, epoch: it.epoch + 1, sequence: 0 });

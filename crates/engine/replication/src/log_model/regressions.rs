@@ -368,3 +368,30 @@ fn the_indexes_of_a_deleted_tiered_segment_do_not_become_an_empty_segment() {
     ];
     run(Topic { policy: Tiered, timestamps: Missing, segment_bytes: 400 }, &steps);
 }
+
+/// The removed segment has the markers of two aborted transactions, whose records are in the bucket.
+#[test]
+fn the_repair_of_a_first_local_segment_does_not_forget_aborts_that_began_in_remote_storage() {
+    let steps = [
+        write(0, false, 248),
+        write(2, true, 11),
+        write(1, false, 88),
+        End(2),
+        Upload,
+        Pass(DAY_MS + 1),
+        End(0),
+        End(1),
+        ExpireProducers(Leader),
+        write(2, true, 104),
+        write(2, false, 211),
+        Settle,
+        Upload,
+        End(2),
+        Retention(Leader),
+        Upload,
+        Damage { role: Leader, stop: None, file: 106, harm: SegmentRemoved },
+        Compaction(Leader),
+        Settle,
+    ];
+    run(Topic { policy: Tiered, timestamps: Missing, segment_bytes: 400 }, &steps);
+}

@@ -43,6 +43,10 @@ pub(super) fn partition() -> TopicPartition {
     TopicPartition::new("orders", 0)
 }
 
+fn other_partition() -> TopicPartition {
+    TopicPartition::new("other", 0)
+}
+
 #[derive(Debug)]
 struct Counter(u128);
 
@@ -191,16 +195,26 @@ impl Replica {
 
     /// Flushes a batch of another log, which fills the journal.
     pub(super) fn write_elsewhere(&mut self, now: Millis) {
-        let id = TopicPartition::new("other", 0);
-        self.logs.set_preferred_dir(&id, self.log.dir());
-        let config = LogConfig { flush_messages: 1, ..LogConfig::default() };
-        let Ok(other) = self.logs.get_or_create(&id, OTHER_TOPIC_ID, config, now) else { return };
+        self.logs.set_preferred_dir(&other_partition(), self.log.dir());
+        let Some(other) = self.open_other_log(now) else { return };
         let mut batch = BatchBuilder::new();
         batch.push(now.0, None, Some(&[0; 100]), &[]);
         let batch = ValidBatch::built_here(batch.build()).unwrap();
         drop(other.lock().unwrap().append_as_leader(&batch, LeaderEpoch(0), now));
         other.request_flush();
         self.flush();
+    }
+
+    /// Does what a broker does in the background after its start. That ends the journal of the earlier process.
+    pub(super) fn recover_other_log(&self, now: Millis) {
+        if self.logs.has_log(&other_partition()) {
+            self.open_other_log(now);
+        }
+    }
+
+    fn open_other_log(&self, now: Millis) -> Option<Arc<ManagedLog>> {
+        let config = LogConfig { flush_messages: 1, ..LogConfig::default() };
+        self.logs.get_or_create(&other_partition(), OTHER_TOPIC_ID, config, now).ok()
     }
 
     pub(super) fn maintain(&self, now: Millis) {

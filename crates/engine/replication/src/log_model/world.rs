@@ -77,6 +77,11 @@ impl Node {
         self.has_failed || self.next_mishap.is_some()
     }
 
+    /// Cancels a full disk that awaits the replica.
+    pub(super) fn free_disk(&mut self) {
+        self.next_mishap.take_if(|it| matches!(it, Mishap::FullDisk { .. }));
+    }
+
     pub(super) fn diverges_at(&self) -> Option<i64> {
         self.divergence.as_ref().map(|it| it.at)
     }
@@ -270,7 +275,7 @@ impl World {
         let images = watch.end(&mut node.next_mishap);
         if let Err(error) = outcome {
             assert!(node.has_failed || is_harmed, "{role:?}: {error}");
-            node.next_mishap.take_if(|it| matches!(it, Mishap::FullDisk { .. }));
+            node.free_disk();
             if let Some(error) = error.downcast_ref() {
                 node.replica.log.check_disk(error);
                 node.harmed.iter_mut().for_each(|it| it.note(error));
@@ -395,7 +400,7 @@ impl World {
             Replica::delete_unopened(&image, starts);
             return self.start(role, &image.crash_of_process(), promise);
         }
-        self.node(role).next_mishap.take_if(|it| matches!(it, Mishap::FullDisk { .. }));
+        self.node(role).free_disk();
         self.act_under(role, promise, |it| {
             it.nodes[role as usize].replica.delete_and_undelete(&it.config, Millis(it.now))
         });
@@ -411,7 +416,7 @@ impl World {
             return;
         }
         let node = &mut self.nodes[Role::Follower as usize];
-        node.next_mishap.take_if(|it| matches!(it, Mishap::FullDisk { .. }));
+        node.free_disk();
         node.divergence = Some(Divergence { at: 0, history: None });
         self.act_under(Role::Follower, Promise::NONE, |it| {
             it.nodes[Role::Follower as usize].replica.recreate(&it.config, Millis(it.now))
@@ -459,6 +464,8 @@ impl World {
 
     pub(super) fn elect_follower(&mut self) {
         self.nodes.swap(0, 1);
+        // The journal of an earlier process could undo a truncation, and extend the list with old batches.
+        self.nodes[0].replica.recover_other_log(Millis(self.now));
         if let Some(Divergence { at, history }) = self.nodes[0].divergence.take() {
             // Otherwise a power cut could undo an interrupted truncation, and extend the list with old batches.
             let leader = &self.nodes[0].replica;

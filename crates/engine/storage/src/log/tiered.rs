@@ -322,10 +322,24 @@ impl Log {
             return Ok(());
         };
         let has_open = self.producers.first_undecided_offset().is_some_and(|open| open < first);
-        if has_open || !self.indexed_transactions(first, first)?.is_empty() {
+        let is_index_lost = !self.knows_all_outcomes();
+        if has_open
+            || !self.indexed_transactions(first, first)?.is_empty()
+            || is_index_lost && self.has_marker()?
+        {
             return Err(StorageError::LostBeginning { path: self.location.path(first, SNAPSHOT_SUFFIX) });
         }
         Ok(())
+    }
+
+    /// Returns whether a transaction ends in the local log. Slow.
+    fn has_marker(&self) -> Result<bool, StorageError> {
+        let Some(stored) = &self.stored else { return Ok(false) };
+        let (mut producers, appended) =
+            (ProducerState::default(), Appended::By(self.producers.last_written()));
+        Exemption::Rebuilding
+            .run(|| replay(&stored.segments, Offset(0), self.log_end_offset, &mut producers, appended))?;
+        Ok(producers.entries().any(|it| it.coordinator_epoch >= 0))
     }
 
     /// Returns the producer snapshot at `offset`, where the local log is about to begin. The caller must sync it. Writes it if it is
