@@ -13,19 +13,19 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use model::BrokerId;
-use openraft::ReadPolicy;
+use openraft::alias::InstantOf;
 use openraft::async_runtime::watch::WatchReceiver as _;
+use openraft::{Instant as _, RaftMetrics};
 use parking_lot::Mutex;
 use protocol::UnknownTags;
 use protocol::tags;
-use supervisor::Task;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::RaftNode;
 use crate::fencing::SilentMajority;
 use crate::raft::ConnectFailure;
 use crate::raft::network::Peer;
-use crate::raft::types::{ReplicaKey, Vote};
+use crate::raft::types::{Meta, ReplicaKey, Vote};
 
 const REDIRECTED_EXPIRY: Duration = Duration::from_secs(30);
 const REDIRECTED_MAX: usize = 10_000;
@@ -69,11 +69,15 @@ impl RaftNode {
 
     /// Returns whether a majority of the voters acknowledges this leader in a round of messages that begins now.
     pub(crate) async fn reaches_majority(&self) -> bool {
-        // openraft logs an error if a query is cancelled, so it runs to its end in a task.
-        let raft = self.raft.clone();
-        let query = async move { raft.get_read_linearizer(ReadPolicy::ReadIndex).await.is_ok() };
-        let confirmed = Task::isolated("quorum-check").spawn(query);
-        matches!(timeout(self.network.options.request_timeout, confirmed).await, Ok(Ok(true)))
+        let began = InstantOf::<Meta>::now();
+        let is_acknowledged = |metrics: &RaftMetrics<Meta>| {
+            let is_alone = metrics.membership_config.voter_ids().count() == 1;
+            is_alone || metrics.last_quorum_acked.is_some_and(|at| at.into_inner() >= began)
+        };
+        let acknowledged = self.raft.wait(Some(self.network.options.request_timeout));
+        self.raft.is_leader()
+            && self.raft.trigger().heartbeat().await.is_ok()
+            && acknowledged.metrics(is_acknowledged, "a majority responds").await.is_ok()
     }
 
     pub(in crate::raft) fn cannot_reach_leader(&self) -> bool {
