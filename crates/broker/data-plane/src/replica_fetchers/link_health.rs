@@ -45,7 +45,7 @@ impl LinkHealth {
             PeerError::Disconnected { reason, .. } => reason.contains("timed out"),
             _ => matches!(error, PeerError::TimedOut { .. }),
         };
-        let Some(error) = error.filter(is_timeout) else {
+        let Some(error) = error.filter(is_timeout).filter(|_| state.failed_pings == 0) else {
             state.timed_out_fetches = 0;
             return;
         };
@@ -87,7 +87,7 @@ fn timeouts_point_at_the_mtu_only_while_pings_succeed() {
     }
     assert_eq!(health.problem().as_deref(), Some("refused"));
     health.note_ping(None);
-    health.note_fetch(Some(&timeout));
+    (0..FAILURES_MAX).for_each(|_| health.note_fetch(Some(&timeout)));
     assert!(health.problem().unwrap().contains("MTU"));
     health.note_fetch(None);
     assert_eq!(health.problem(), None);

@@ -19,7 +19,7 @@ use std::time::Duration;
 use std::{io, mem};
 
 use memmap2::MmapRaw;
-use rustix::fs::{Access, access};
+use rustix::fs::{Access, access, fsync};
 use rustix::io::{Errno, pread, retry_on_intr};
 use rustix::net::SendFlags;
 use rustix::time::{ClockId, clock_gettime};
@@ -232,7 +232,7 @@ fn send_tree_to_drives(root: &Path) -> io::Result<Vec<File>> {
     let mut by_device = BTreeMap::new();
     visit_tree(root, &mut |path| {
         let file = File::open(path)?;
-        crate::file::sync_to_drive(&file)?;
+        retry_on_intr(|| fsync(&file))?;
         by_device.insert(file.metadata()?.dev(), file);
         Ok(())
     })?;
