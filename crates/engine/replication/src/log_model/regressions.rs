@@ -395,3 +395,23 @@ fn the_repair_of_a_first_local_segment_does_not_forget_aborts_that_began_in_remo
     ];
     run(Topic { policy: Tiered, timestamps: Missing, segment_bytes: 400 }, &steps);
 }
+
+#[test]
+fn a_failed_sync_does_not_block_a_repair_for_good() {
+    for changes in 20..35 {
+        let steps = [
+            write(4, true, 153),
+            Fetch(100_000),
+            Backup(Follower, Interrupted),
+            write(1, true, 104),
+            write(1, true, 54),
+            write(2, true, 182),
+            write(1, true, 47),
+            Settle,
+            Restore { has_leader: false },
+            RefuseWithin(Follower, changes),
+            Settle,
+        ];
+        run(Topic { policy: Delete, timestamps: Unordered, segment_bytes: 400 }, &steps);
+    }
+}

@@ -442,7 +442,11 @@ impl World {
     /// Elects a follower that lacks committed records. Compacted and uploaded records cannot be taken back.
     fn elect_uncleanly(&mut self) {
         let follower = &self.nodes[Role::Follower as usize];
+        // Such a log refuses appends, and its next start may put its end back.
+        let has_failed_halfway =
+            follower.has_failed && self.agreed_end(Role::Follower) < self.rules.deleted_below;
         if follower.divergence.is_some()
+            || has_failed_halfway
             || self.rules.has_compacted()
             || self.config.tiered.is_some()
             || self.nodes.iter().any(|node| node.harmed.is_some())

@@ -110,7 +110,9 @@ fn store_checkpoints(
     }
     log.store_recovery_point(end)?;
     let file = log.lock()?.prepare_tombstone_removal(removed_below)?;
-    let synced = file.iter().try_for_each(|file| file.sync_data());
+    // A failed sync cannot be repeated, so no later swap would succeed.
+    let synced =
+        file.iter().try_for_each(|file| file.sync_data()).inspect_err(|error| log.dir().take_offline(error));
     Ok(synced.map_err(|error| StorageError::io(log.dir().path(), error))?)
 }
 

@@ -38,7 +38,9 @@ impl ManagedLog {
         let Some(path) = log.segment_at(Offset(end.0 - 1)).map(|segment| segment.path) else { return Ok(()) };
         drop(log);
         // Afterwards, no local batch could replace it.
-        snapshot.iter().try_for_each(|file| file.sync_data()).map_err(failed)?;
+        let synced = snapshot.iter().try_for_each(|file| file.sync_data());
+        // A failed sync cannot be repeated, so the segment would stay for good.
+        synced.inspect_err(|error| self.dir().take_offline(error)).map_err(failed)?;
         location.fs.sync_dir(&location.dir).map_err(failed)?;
         self.store_recovery_point(end)?;
         // The records go first. A power loss could otherwise bring them back without their transaction index.
