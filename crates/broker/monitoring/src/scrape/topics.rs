@@ -189,11 +189,11 @@ fn collect_led(
     families.set(catalog::LEADER_IS_PREFERRED, labels, is_preferred);
     families.set(catalog::PARTITION_REPLICAS, labels, replicas);
     families.set(catalog::PARTITION_ISR, labels, in_sync);
-    families.set(catalog::PARTITION_UNDER_REPLICATED, labels, in_sync < replicas);
-    families.set(catalog::IS_UNDER_REPLICATED, labels, in_sync < replicas);
+    families.set(catalog::PARTITION_UNDER_REPLICATED, labels, partition.is_under_replicated());
+    families.set(catalog::IS_UNDER_REPLICATED, labels, partition.is_under_replicated());
     families.set(catalog::IS_UNDER_MIN_ISR, labels, in_sync < partition.effective_min_isr(min_isr));
     families.set(catalog::IS_AT_MIN_ISR, labels, in_sync == partition.effective_min_isr(min_isr));
-    families.set(catalog::REPLICAS_COUNT, labels, replicas);
+    families.set(catalog::REPLICAS_COUNT, labels, partition.replication_factor());
 }
 
 /// Counts over all partitions of this broker.
@@ -221,7 +221,7 @@ impl Sums {
             return;
         }
         self.leaders += 1;
-        self.under_replicated += usize::from(partition.isr.len() < partition.replicas.len());
+        self.under_replicated += usize::from(partition.is_under_replicated());
         self.reassigning += usize::from(partition.is_moving());
         let min_isr = partition.effective_min_isr(min_isr);
         self.under_min_isr += usize::from(partition.isr.len() < min_isr);
@@ -239,5 +239,18 @@ impl Sums {
         families.set(catalog::AT_MIN_ISR, &[], self.at_min_isr);
         families.set(catalog::OFFLINE_REPLICAS, &[], self.offline);
         families.set(catalog::REASSIGNING, &[], self.reassigning);
+    }
+}
+
+#[test]
+fn a_replica_that_a_move_adds_does_not_make_its_partition_under_replicated() {
+    let [one, two, three] = [1, 2, 3].map(BrokerId);
+    for (isr, under_replicated) in [(vec![one, two], 0), (vec![one], 1)] {
+        let (replicas, adding) = (vec![one, two, three], vec![three]);
+        let partition =
+            PartitionImage { replicas, adding, isr, leader: Some(one), ..PartitionImage::default() };
+        let mut sums = Sums::default();
+        sums.add(one, 1, &partition, true);
+        assert_eq!(sums.under_replicated, under_replicated);
     }
 }

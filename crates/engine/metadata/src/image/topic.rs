@@ -128,6 +128,17 @@ impl PartitionImage {
         effective_min_isr(configured, &self.replicas, &self.adding)
     }
 
+    /// Returns the number of replicas, without those that a running reassignment adds (KIP-352).
+    #[must_use]
+    pub fn replication_factor(&self) -> usize {
+        self.replicas.len().saturating_sub(self.adding.len())
+    }
+
+    #[must_use]
+    pub fn is_under_replicated(&self) -> bool {
+        self.isr.len() < self.replication_factor()
+    }
+
     /// Returns the replicas without those that a running reassignment adds.
     #[must_use]
     pub fn original_replicas(&self) -> Vec<BrokerId> {
