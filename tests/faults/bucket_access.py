@@ -68,6 +68,7 @@ def main() -> None:
     with node:
         node.create_topic("tiered", [[0]], {"remote.storage.enable": "true"})
         until(lambda: any(KEY_ID in header for header in bucket.authorizations), 60, "the bucket gets a signed request")
+        until(lambda: "failed to verify remote storage" in node.server_log(0), 180, "the log reports the bucket's refusals")
     assert not proxy.authorizations, "the proxy has seen the request for credentials"
 
 

@@ -24,30 +24,28 @@ use crate::{Tiering, metadata_topic, tiered_partitions};
 const CHECK_INTERVAL: Duration = Duration::from_secs(60);
 /// Interval between checks while the store is not verified.
 const CHECK_INTERVAL_UNVERIFIED: Duration = Duration::from_secs(1);
-/// An error is logged once it has occurred this many times in a row. A topic that was just created has no
+/// An error is logged once this many checks in a row have failed. A topic that was just created has no
 /// leaders yet.
 const LOG_AFTER_FAILURES: u32 = 3;
 
 impl Tiering {
     /// Checks the store periodically. Never returns.
     pub(super) async fn run_store_checks(self: Arc<Self>) {
-        let (mut last, mut times, mut last_id) = (String::new(), 0, None);
+        let (mut failures, mut last_id) = (0_u32, None);
         loop {
             let Some(node) = self.node.upgrade() else { return };
-            let error =
-                self.verify_store(&node).await.err().map(|error| error.to_string()).unwrap_or_default();
+            let verified = self.verify_store(&node).await;
             let id = self.store.id();
             if id.is_none() || last_id.replace(id) != Some(id) {
                 // The copies may be gone or in another store. Keep all local segments until that is known.
                 tiered_partitions(&node).iter().for_each(|it| it.set_copied_up_to(Offset::ZERO));
             }
             drop(node);
-            times = if error == last { times + 1 } else { 1 };
-            if times == LOG_AFTER_FAILURES && !error.is_empty() {
+            failures = if verified.is_ok() { 0 } else { failures.saturating_add(1) };
+            if let (Err(error), LOG_AFTER_FAILURES) = (&verified, failures) {
                 tracing::warn!(%error, "failed to verify remote storage; uploads and the deletion of uploaded local segments are paused");
             }
-            let is_well = error.is_empty() && self.store.id().is_some();
-            last = error;
+            let is_well = verified.is_ok() && self.store.id().is_some();
             tokio::time::sleep(if is_well {
                 CHECK_INTERVAL
             } else {
