@@ -1,6 +1,7 @@
 //! Formats rows of JSON objects as a table, CSV or a list of names.
 
 use serde_json::Value;
+use unicode_width::UnicodeWidthStr as _;
 
 use super::escape;
 
@@ -59,7 +60,7 @@ pub fn table(columns: &[Column], rows: &[Value], is_wide: bool) -> String {
     let columns: Vec<&Column> = columns.iter().filter(|column| is_wide || !column.is_wide).collect();
     let mut lines: Vec<Vec<String>> = vec![columns.iter().map(|column| column.head.to_owned()).collect()];
     lines.extend(rows.iter().map(|row| columns.iter().map(|column| column.cell(row)).collect()));
-    let width = |at: usize| lines.iter().map(|line| line[at].chars().count()).max().unwrap_or(0);
+    let width = |at: usize| lines.iter().map(|line| line[at].width()).max().unwrap_or(0);
     let widths: Vec<usize> = (0..columns.len()).map(width).collect();
     let is_number = |column: &&Column| {
         let mut cells = rows.iter().filter_map(|row| row.get(column.key)).filter(|cell| !cell.is_null());
@@ -70,7 +71,7 @@ pub fn table(columns: &[Column], rows: &[Value], is_wide: bool) -> String {
     for line in &lines {
         let mut written = String::new();
         for (at, cell) in line.iter().enumerate() {
-            let blanks = " ".repeat(widths[at] - cell.chars().count());
+            let blanks = " ".repeat(widths[at] - cell.width());
             let (before, after) = if is_number[at] { (&*blanks, "") } else { ("", &*blanks) };
             written.push_str(&format!("{before}{cell}{after}  "));
         }
@@ -81,19 +82,14 @@ pub fn table(columns: &[Column], rows: &[Value], is_wide: bool) -> String {
 }
 
 pub(super) fn csv(columns: &[Column], rows: &[Value]) -> String {
-    let quoted = |text: String| match text.contains([',', '"']) {
-        true => format!("\"{}\"", text.replace('"', "\"\"")),
-        false => text,
-    };
-    let heads: Vec<&str> = columns.iter().map(|column| column.key).collect();
-    let mut text = format!("{}\n", heads.join(","));
+    let mut text = String::new();
+    query::csv::write_line(columns.iter().map(|column| column.key), &mut text);
     for row in rows {
         let cells = columns.iter().map(|column| match row.get(column.key) {
             None | Some(Value::Null) => String::new(),
-            value => quoted(cell(value)),
+            value => cell(value),
         });
-        text.push_str(&cells.collect::<Vec<_>>().join(","));
-        text.push('\n');
+        query::csv::write_line(cells, &mut text);
     }
     text
 }
@@ -111,6 +107,13 @@ mod tests {
     use super::*;
 
     const COLUMNS: &[Column] = &[col("TOPIC", "topic"), col("SIZE", "size"), wide("ISR", "isr")];
+
+    #[test]
+    fn names_stay_text_in_csv_and_wide_characters_align() {
+        let rows = [json!({ "topic": "=1+1", "size": -5 }), json!({ "topic": "注文票", "size": 1 })];
+        assert_eq!(csv(COLUMNS, &rows), "topic,size,isr\n'=1+1,-5,\n注文票,1,\n");
+        assert_eq!(table(COLUMNS, &rows, false), "TOPIC   SIZE\n=1+1      -5\n注文票     1\n");
+    }
 
     #[test]
     fn the_same_rows_are_a_table_csv_and_names() {
