@@ -58,15 +58,19 @@ fn spellings_of_other_tools_work_and_ours_win() {
         ("cluster config get log.segment.bytes", "ottla config get broker:ID"),
         ("topic describe ordres", "did you mean orders?"),
         ("consume ordres", "did you mean orders?"),
+        ("config set brokers retention.ms=1", "set it on topic:NAME, or set log.retention.ms"),
+        ("config set brokers ottla.erase.last.tombstone=true", "is not a setting of brokers"),
         ("topic list -p 33", "did you mean 3?"),
         ("topic list --zookeeper z:2181", "use -b HOST:PORT"),
     ] {
         let failed = ottla(line).fails();
         assert!(failed.stderr.contains(expected), "{failed}");
     }
-    // Another broker or client may know these keys, so they are not refused.
+    // Another broker or client may act on these keys, so they are not refused.
     for (line, expected) in [
         ("config set brokers log.retention.mss=1", "did you mean log.retention.ms?"),
+        ("config set brokers num.io.threads=16", "has no effect"),
+        ("config set brokers num.recovery.threads.per.data.dir=3", "when the broker restarts"),
         ("topic list -X client.idd=a", "did you mean client.id?"),
     ] {
         let warned = ottla(line).run();

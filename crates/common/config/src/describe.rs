@@ -173,7 +173,8 @@ fn undeclared_entry(name: &str, layers: &[(ConfigSource, Option<&str>)]) -> Desc
 }
 
 /// Returns the base key of `listener.name.<listener>.[<mechanism>.]<key>`.
-fn listener_key(name: &str) -> Option<&'static ConfigKey> {
+#[must_use]
+pub fn listener_key(name: &str) -> Option<&'static ConfigKey> {
     let (_listener, rest) = name.strip_prefix("listener.name.")?.split_once('.')?;
     keys::broker_key(rest).or_else(|| keys::broker_key(rest.split_once('.')?.1))
 }

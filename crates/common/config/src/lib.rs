@@ -57,7 +57,7 @@ use std::time::Duration;
 pub use cordoned::CordonedLogDirs;
 pub use describe::{
     ConfigSource, DescribedConfig, Synonym, describe_broker, describe_client_metrics,
-    describe_default_broker, describe_group, describe_topic,
+    describe_default_broker, describe_group, describe_topic, listener_key,
 };
 pub use duration::{parse_duration_ms, parse_signed_duration_ms};
 pub use dynamic::{DynamicBrokerConfigs, broker_synonyms, broker_value};

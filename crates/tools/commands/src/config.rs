@@ -1,6 +1,8 @@
 //! `ottla config get`, `set`, `unset` and `diff`: the configuration of topics, brokers, groups and client
 //! metrics.
 
+mod effects;
+
 use std::collections::BTreeMap;
 use std::process::ExitCode;
 
@@ -11,7 +13,7 @@ use serde_json::{Value, json};
 
 use super::common::{Common, Session};
 use super::resource_keys::KnownKeys;
-use super::ui::{Column, Failure, Outcome, col, wide};
+use super::ui::{Column, Failure, Outcome, col, escape, print_stderr, wide};
 use super::words::parse_assignment;
 
 #[derive(Subcommand, Debug)]
@@ -199,6 +201,9 @@ async fn alter(
     let is_dry_run = session.common.dry_run;
     let known = KnownKeys::of(resource.kind);
     for (key, _, value) in &mut changes {
+        if value.is_some() {
+            effects::check_owner(resource.kind, key)?;
+        }
         *value = value.as_deref().map(|value| known.convert(key, value)).transpose()?;
     }
     let keys: Vec<&str> = changes.iter().map(|(key, ..)| key.as_str()).collect();
@@ -209,6 +214,9 @@ async fn alter(
     known.warn_of_misspellings(&keys);
     let mut outcome = Outcome::default();
     for (key, _, value) in changes {
+        if let Some(caveat) = effects::caveat(resource.kind, &key) {
+            print_stderr(&format!("warning: {} {caveat}", escape(&key)));
+        }
         let is_secret = ["password", "jaas.config", "secret", "keystore.key", "bearer.token"]
             .iter()
             .any(|word| key.contains(word));
@@ -219,8 +227,7 @@ async fn alter(
             Some(value) => format!("{key} {verb} {value}"),
             None => format!("{key} {verb} reset to its default"),
         };
-        outcome
-            .done(&crate::ui::escape(&line), json!({ "key": key, "value": value, "altered": !is_dry_run }));
+        outcome.done(&escape(&line), json!({ "key": key, "value": value, "altered": !is_dry_run }));
     }
     Ok(outcome)
 }
