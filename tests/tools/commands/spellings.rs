@@ -114,7 +114,7 @@ fn one_profile_serves_every_verb_from_any_directory() {
     let shown = ottla(&fixture, "profile show -X client.id=me -o csv").stdout();
     for line in [
         &format!("bootstrap.servers,{},environment OTTLA_BROKERS", fixture.address()),
-        "client.id,me,-X",
+        "client.id,me,'-X",
         "sasl.password,(hidden),profile prod",
         "security.protocol,SASL_SSL,profile prod",
     ] {

@@ -6,8 +6,6 @@
 //! Cheap requests are handled inline. Others first wait for memory, and then run in the compute pool
 //! (`cost.rs`).
 
-pub(crate) mod cost;
-
 use std::future::Future;
 use std::net::{IpAddr, SocketAddr};
 use std::pin::Pin;
@@ -37,6 +35,7 @@ use tokio::time::Instant;
 
 use crate::api_table::ApiTable;
 use crate::broker::Broker;
+use crate::cost;
 use crate::forwarding;
 use crate::introduction::Introduction;
 

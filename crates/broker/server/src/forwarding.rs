@@ -27,7 +27,7 @@ use protocol::{ApiKey, Decoder};
 use tokio::time::Instant;
 
 use crate::api_table::ApiTable;
-use crate::dispatch::cost;
+use crate::cost;
 
 /// Below the clients' default request timeout of 30 s.
 const FORWARD_TIMEOUT: Duration = Duration::from_secs(25);

@@ -5,6 +5,7 @@ mod api_table;
 mod banner;
 mod broker;
 mod console;
+mod cost;
 mod diagnostics;
 mod dispatch;
 mod forwarding;
