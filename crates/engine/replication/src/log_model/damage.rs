@@ -229,6 +229,11 @@ impl World {
             return;
         }
         let image = backup.fs.crash_of_process();
+        // Without a summary, only a leader can tell a hole in a compacted log from a gap.
+        let lacks_summary =
+            DIRS.iter().all(|dir| checkpointed(&image, Path::new(dir), RECOVERY_POINT_CHECKPOINT) == 0);
+        let has_leader = has_leader
+            || backup.kind == BackupKind::Interrupted && self.config.cleanup_policy.compact && lacks_summary;
         let Backup { kind, complete_below, mut diverges_at, era, .. } = *backup;
         let is_continued = era == self.era(Role::Follower) && follower.divergence.is_none();
         if kind == BackupKind::Interrupted && is_continued {

@@ -415,3 +415,21 @@ fn a_failed_sync_does_not_block_a_repair_for_good() {
         run(Topic { policy: Delete, timestamps: Unordered, segment_bytes: 400 }, &steps);
     }
 }
+
+#[test]
+fn a_lookup_corrects_a_time_index_off_the_serving_thread() {
+    let steps = [
+        Scrub(Leader),
+        write(0, true, 202),
+        write(4, true, 254),
+        Pass(360_000),
+        write(2, true, 18),
+        End(2),
+        write(4, false, 137),
+        Damage { role: Leader, stop: Some(Clean), file: 509, harm: FlippedBit(55_687) },
+        Upload,
+        Misread(Leader, 206, 1),
+        write(4, true, 214),
+    ];
+    run(Topic { policy: Tiered, timestamps: Unordered, segment_bytes: 400 }, &steps);
+}

@@ -16,6 +16,7 @@ use model::batch::{BATCH_HEADER_LEN, crc};
 use super::Segment;
 use crate::batch_cursor::parse_within;
 use crate::error::StorageError;
+use crate::fs::serving::run_blocking;
 use crate::fs::{Open, read_exact_at, remove_if_exists};
 use crate::location::MAX_TIMESTAMP_SUFFIX;
 use crate::time_index::MaxTimestamp;
@@ -100,7 +101,9 @@ impl Segment {
     fn correct_time_index(&mut self, lost: MaxTimestamp) -> Result<(), StorageError> {
         self.max_timestamp.iter_mut().for_each(|max| max.raise(lost));
         let corrected = self.time_index.entry_before(lost.timestamp).and_then(|entry| match entry {
-            Some(wrong) if wrong.offset > lost.offset => self.time_index.truncate_to(lost.offset),
+            Some(wrong) if wrong.offset > lost.offset => {
+                run_blocking(|| self.time_index.truncate_to(lost.offset))
+            }
             _ => Ok(()),
         });
         corrected.map_err(|error| self.failed(error))
