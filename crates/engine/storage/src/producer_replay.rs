@@ -126,17 +126,18 @@ fn has_batch_of(
     Ok(false)
 }
 
-/// Returns the first offset of the earliest transaction that is open at `offset`, or `offset` if there is none. Without
-/// a snapshot of the first segment's beginning, any earlier record may belong to one.
+/// Returns the first offset of the earliest transaction that is open at `offset`, or `offset` if there is none. If the
+/// log's `earliest` records are in remote storage and no snapshot covers them, any of them may belong to one.
 pub(crate) fn first_undecided_at(
     segments: &[Segment],
+    earliest: Offset,
     offset: Offset,
     now: Millis,
 ) -> Result<Offset, StorageError> {
     let Some(first) = segments.first() else { return Ok(offset) };
     let (from, mut producers) = load_snapshot_up_to(first.location(), offset)?;
-    if from < first.base_offset {
-        return Ok(Offset(0));
+    if from.max(earliest) < first.base_offset {
+        return Ok(earliest);
     }
     replay(segments, from, offset, &mut producers, Appended::By(now))?;
     Ok(producers.first_undecided_offset().unwrap_or(offset))

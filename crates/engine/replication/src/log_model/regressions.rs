@@ -433,3 +433,22 @@ fn a_lookup_corrects_a_time_index_off_the_serving_thread() {
     ];
     run(Topic { policy: Tiered, timestamps: Unordered, segment_bytes: 400 }, &steps);
 }
+
+#[test]
+fn a_failed_sync_does_not_stall_a_follower_for_good() {
+    let steps = [
+        write(4, true, 175),
+        Fetch(100_000),
+        write(0, false, 17),
+        write(0, true, 41),
+        write(0, false, 120),
+        End(0),
+        Commit { alone: true },
+        SetDuringCompaction(Leader, SegmentMs(7 * DAY_MS), 2),
+        Fetch(1),
+        Move(Follower),
+        RefuseWithin(Follower, 3),
+        Settle,
+    ];
+    run(Topic { policy: Compact, timestamps: Missing, segment_bytes: 200 }, &steps);
+}

@@ -9,7 +9,7 @@
 //!         ◀─ 30 s without a slow operation ──┘
 //! ```
 
-use std::collections::{HashMap, HashSet};
+use std::collections::HashSet;
 use std::io;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU32, AtomicUsize, Ordering};
@@ -54,8 +54,7 @@ impl Drop for Operation {
 #[derive(Debug, Default)]
 struct Syncs {
     in_progress: HashSet<u64>,
-    /// With the errno of the failure.
-    failed: HashMap<u64, Option<i32>>,
+    failed: HashSet<u64>,
 }
 
 /// Judges a disk by its checks. Pure.
@@ -158,15 +157,15 @@ impl Device {
         }
         let mut syncs = self.syncs.lock();
         self.sync_ended.wait_while(&mut syncs, |syncs| syncs.in_progress.contains(&file));
-        if let Some(errno) = syncs.failed.get(&file) {
-            return Err(errno
-                .map_or_else(|| io::Error::other("an earlier sync failed"), io::Error::from_raw_os_error));
+        if syncs.failed.contains(&file) {
+            // Whatever the first error was, this one must not pass for transient.
+            return Err(platform::Errno::IO.into());
         }
         syncs.in_progress.insert(file);
         drop(syncs);
         let _turn = Turn(self, file);
-        sync().inspect_err(|error| {
-            self.syncs.lock().failed.insert(file, error.raw_os_error());
+        sync().inspect_err(|_| {
+            self.syncs.lock().failed.insert(file);
         })
     }
 

@@ -202,7 +202,9 @@ impl Log {
         match (segment.txn_index.load(), &self.stored) {
             (Err(StorageError::Corrupt { .. }), Some(stored)) => {
                 let end = stored.end_of(stored.segment_of(base_offset), self.log_end_offset);
-                let unknown_outcomes = Some(first_undecided_at(&stored.segments, base_offset, now)?..end);
+                let unknown_outcomes = Some(
+                    first_undecided_at(&stored.segments, self.earliest_offset(), base_offset, now)?..end,
+                );
                 Ok(Rewrite { damage, aborted: Vec::new(), unknown_outcomes })
             }
             (aborted, _) => Ok(Rewrite { damage, aborted: aborted?, unknown_outcomes }),

@@ -21,7 +21,8 @@ impl Log {
     /// The batches before `end` could not be read.
     pub fn first_open_before(&self, end: Offset, now: Millis) -> Result<Option<Offset>, StorageError> {
         match self.stored.as_ref().filter(|_| end < self.log_end_offset) {
-            Some(stored) => Ok(Some(first_undecided_at(&stored.segments, end, now)?).filter(|it| *it < end)),
+            Some(stored) => Ok(Some(first_undecided_at(&stored.segments, self.log_start_offset, end, now)?)
+                .filter(|it| *it < end)),
             None => Ok(self.producers.first_undecided_offset()),
         }
     }

@@ -93,7 +93,8 @@ impl Loaded {
             let Some((first, last)) = damage.first().zip(damage.last()) else { continue };
             let has_index = matches_digest.unwrap_or_else(|| !damage.iter().any(|it| it.is_missing));
             if !has_index || last.to > files.snapshot_offset {
-                let offsets = first_undecided_at(&files.segments, first.from, now)?..last.to;
+                let earliest = plan.log_start_offset.unwrap_or(first.from);
+                let offsets = first_undecided_at(&files.segments, earliest, first.from, now)?..last.to;
                 files.segments[index].unknown_outcomes = Some(offsets);
             }
         }
