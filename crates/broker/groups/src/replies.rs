@@ -3,7 +3,8 @@
 use std::sync::Arc;
 
 use coordinator::group::{ClientContext, GroupResponse};
-use coordinator::runtime::Submitted;
+use coordinator::runtime::{Pending, Submitted};
+use futures_util::FutureExt as _;
 use futures_util::future::join_all;
 use metadata::{MetadataImage, SHARE_VERSION, TopicImage};
 use model::{ErrorCode, Uuid};
@@ -60,8 +61,8 @@ pub fn answer<S: Message>(
     match submitted {
         Submitted::Done(outcome) => context.reply(&respond(outcome)),
         Submitted::Later(pending) => {
-            let timeout_ms = commit_timeout_ms(&context.node.config);
-            context.reply_later(async move { respond(pending.outcome(timeout_ms).await) })
+            let response = await_outcome(&context, pending).map(respond);
+            context.reply_later(response)
         }
     }
 }
@@ -75,11 +76,18 @@ pub fn answer_after_rebalance<S: Message>(
     let context = context.into();
     match submitted {
         Submitted::Later(pending) if pending.awaits_shard() => {
-            let timeout_ms = commit_timeout_ms(&context.node.config);
-            context.park(async move { respond(pending.outcome(timeout_ms).await) })
+            let response = await_outcome(&context, pending).map(respond);
+            context.park(response)
         }
         submitted => answer(context, submitted, respond),
     }
+}
+
+fn await_outcome(
+    context: &RequestContext,
+    pending: Pending<GroupResponse>,
+) -> impl Future<Output = Outcome> + use<> {
+    pending.outcome(commit_timeout_ms(&context.node.config))
 }
 
 /// Like [`answer`], for a request that covers several groups or shards. The outcomes are in the order of

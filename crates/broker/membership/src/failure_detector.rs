@@ -216,7 +216,7 @@ impl FailureDetector {
     }
 }
 
-/// Returns whether so many of the `unfenced` brokers refuse connections that the network is the likelier cause.
+/// Returns whether most of the `unfenced` brokers refuse connections, which suggests a network fault.
 fn is_widespread(refusing: usize, unfenced: usize) -> bool {
     refusing > (unfenced / 2).max(1) || refusing >= CONCURRENT_PROBES_MAX
 }

@@ -53,7 +53,7 @@ impl BufferPool {
         }
     }
 
-    /// The memory that the pool keeps at most, unless it is told otherwise.
+    /// The default limit on the pooled buffers; see [`Self::set_limit`].
     pub const DEFAULT_BYTES: usize = 60 << 20;
 
     /// Lets the pool keep about `bytes`.

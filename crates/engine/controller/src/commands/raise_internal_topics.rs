@@ -126,5 +126,5 @@ pub(crate) fn raise_min_isr(
 /// Returns the smallest number of replicas of any partition that the cluster manages, without those still being added.
 fn replication_factor(topic: &TopicImage) -> Option<usize> {
     let managed = topic.partitions.iter().filter(|partition| !partition.is_placed_by_operator);
-    managed.map(|partition| partition.replicas.len().saturating_sub(partition.adding.len())).min()
+    managed.map(|partition| partition.replication_factor()).min()
 }
