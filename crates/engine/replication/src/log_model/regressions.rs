@@ -452,3 +452,18 @@ fn a_failed_sync_does_not_stall_a_follower_for_good() {
     ];
     run(Topic { policy: Compact, timestamps: Missing, segment_bytes: 200 }, &steps);
 }
+
+#[test]
+fn a_kill_keeps_the_aborts_of_a_log_that_starts_after_its_recovery_point() {
+    for share in (40..200).step_by(20) {
+        let mut steps = vec![write(0, false, 17)];
+        steps.extend([write(4, true, 175); 4]);
+        steps.push(End(0));
+        steps.extend([write(4, true, 175); 4]);
+        steps.extend([Flush(Leader), Commit { alone: true }, DeleteRecords(share)]);
+        steps.push(Restart(Leader, Kill));
+        let mut world = World::new(Topic { policy: Tiered, timestamps: Ordered, segment_bytes: 400 });
+        world.run(&steps);
+        assert_eq!(world.replica(Leader).log.dir().found_damage().latest, "");
+    }
+}

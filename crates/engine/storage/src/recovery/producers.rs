@@ -145,7 +145,9 @@ impl Recovery<'_> {
         segments: &[Segment],
         has_recent_marker: bool,
     ) -> Result<(), StorageError> {
-        let start = self.plan.synced_below();
+        // The checkpointed recovery point can lie in a deleted segment, whose snapshot is gone too.
+        let first = segments.first().map_or(Offset(0), |first| first.base_offset);
+        let start = self.plan.synced_below().max(first);
         if start >= self.report.log_end_offset {
             return Ok(());
         }
