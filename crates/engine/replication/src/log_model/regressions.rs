@@ -467,3 +467,30 @@ fn a_kill_keeps_the_aborts_of_a_log_that_starts_after_its_recovery_point() {
         assert_eq!(world.replica(Leader).log.dir().found_damage().latest, "");
     }
 }
+
+#[test]
+fn a_repair_does_not_bring_an_overwritten_value_back_into_the_compacted_part() {
+    let steps = [
+        write(0, false, 26),
+        write(3, false, 31),
+        write(4, false, 113),
+        write(4, true, 99),
+        write(2, true, 175),
+        End(2),
+        Settle,
+        DeleteRecords(182),
+        write(3, true, 37),
+        Reassign,
+        Settle,
+        Scrub(Follower),
+        Compaction(Follower),
+        Compaction(Follower),
+        Pass(691200000),
+        write(0, true, 1),
+        Settle,
+        Damage { role: Follower, stop: Some(Clean), file: 125, harm: FlippedBit(13058) },
+        Settle,
+        Compaction(Follower),
+    ];
+    run(Topic { policy: Compact, timestamps: Ordered, segment_bytes: 200 }, &steps);
+}

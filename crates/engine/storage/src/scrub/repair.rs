@@ -200,8 +200,8 @@ fn copy(
 
 /// Returns whether a copy of `bytes` leaves every key of the log with the value that it had.
 ///
-/// A longer copy may have a value whose tombstone this log has removed. A shorter one may lack a tombstone, which is harmless only
-/// if this log has compacted away the values before it.
+/// A longer copy may have a value whose tombstone this log has removed, or will remove without looking at the compacted part again.
+/// A shorter one may lack a tombstone, which is harmless only if this log has compacted away the values before it.
 fn is_equivalent(
     log: &ManagedLog,
     damage: &Damage,
@@ -214,6 +214,6 @@ fn is_equivalent(
     let removed_below = locked.tombstones(|| Some(cleaned_up_to)).map_or(Offset(0), |it| it.removed_below());
     // The size of missing batches is unknown, so an empty copy is no match for them.
     Ok(bytes == damaged_bytes && bytes > 0
-        || has_every_offset && removed_below <= damage.from
+        || has_every_offset && removed_below.max(cleaned_up_to) <= damage.from
         || bytes <= damaged_bytes && damage.to <= cleaned_up_to)
 }
