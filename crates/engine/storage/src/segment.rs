@@ -502,11 +502,15 @@ impl Segment {
             match self.location.fs.rename(&from, &to) {
                 Ok(()) => renamed.push(to),
                 Err(error) if error.kind() == std::io::ErrorKind::NotFound => {}
-                Err(error) => return Err(self.failed(error)),
+                Err(error) if suffix == LOG_SUFFIX => return Err(self.failed(error)),
+                // Without its log file the segment is gone, and the log must not keep it.
+                Err(_) => {}
             }
         }
-        // This only closes the files, since the old names no longer exist.
-        self.remove()?;
+        // This closes the files, and removes any that kept its name.
+        if let Err(error) = self.remove() {
+            tracing::warn!(%error, "failed to delete an index of a deleted segment; the next startup removes it");
+        }
         Ok(renamed)
     }
 

@@ -485,7 +485,7 @@ fn a_repair_does_not_bring_an_overwritten_value_back_into_the_compacted_part() {
         Scrub(Follower),
         Compaction(Follower),
         Compaction(Follower),
-        Pass(691200000),
+        Pass(8 * DAY_MS),
         write(0, true, 1),
         Settle,
         Damage { role: Follower, stop: Some(Clean), file: 125, harm: FlippedBit(13058) },
@@ -493,4 +493,53 @@ fn a_repair_does_not_bring_an_overwritten_value_back_into_the_compacted_part() {
         Compaction(Follower),
     ];
     run(Topic { policy: Compact, timestamps: Ordered, segment_bytes: 200 }, &steps);
+}
+
+#[test]
+fn a_transaction_in_an_emptied_segment_is_not_taken_for_a_compacted_one() {
+    let steps = [
+        write(1, false, 36),
+        Settle,
+        write(0, true, 224),
+        DeleteRecords(255),
+        Copy(Leader),
+        UncleanElection,
+        write(0, false, 171),
+        write(1, true, 165),
+        Settle,
+        Move(Follower),
+        Maintain(Follower),
+        Failover,
+        End(1),
+        write(3, false, 74),
+        Settle,
+        write(3, false, 209),
+        Restart(Leader, PowerCut(215)),
+        write(3, true, 198),
+        Flush(Leader),
+        write(3, true, 228),
+        End(0),
+        write(1, true, 3),
+        Damage { role: Leader, stop: Some(PowerCut(219)), file: 175, harm: Cut(0) },
+        End(0),
+        Settle,
+    ];
+    run(Topic { policy: Compact, timestamps: Missing, segment_bytes: 200 }, &steps);
+}
+
+#[test]
+fn a_segment_whose_deletion_fails_halfway_does_not_block_a_truncation() {
+    let steps = [
+        write(2, false, 199),
+        Pass(8 * DAY_MS),
+        write(2, false, 135),
+        Pass(8 * DAY_MS),
+        Settle,
+        End(2),
+        RefuseWithin(Leader, 35),
+        Retention(Leader),
+        Failover,
+        Settle,
+    ];
+    run(Topic { policy: Delete, timestamps: Ordered, segment_bytes: 1000 }, &steps);
 }

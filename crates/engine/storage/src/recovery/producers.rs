@@ -38,8 +38,7 @@ impl Recovery<'_> {
         let since = Millis(self.now.0.saturating_sub(RESENT_WITHIN_MS));
         remember_batches(segments, from, &mut producers, since)?;
         let replays_sealed = segments.last().is_some_and(|active| active.base_offset > from);
-        let has_all_batches = self.config.tiered.is_none() && segments.iter().all(|it| it.damage.is_empty());
-        if replays_sealed && has_all_batches {
+        if replays_sealed && self.has_all_batches(segments)? {
             forget_emptied_transactions(segments, from, self.plan.limits.contiguous_from, &mut producers)?;
         }
         let mut snapshot_offset = from;
@@ -80,6 +79,16 @@ impl Recovery<'_> {
         }
         self.index_aborted(segments, &replay(segments, from, end, &mut producers, Appended::By(self.now))?)?;
         Ok((snapshot_offset, producers))
+    }
+
+    /// Returns whether no batch is in remote storage or known to be lost. Only a rebuild marks an emptied segment as damaged.
+    fn has_all_batches(&self, segments: &[Segment]) -> Result<bool, StorageError> {
+        for [segment, next] in segments.array_windows() {
+            if segment.is_emptied(next.base_offset, self.plan.limits)? {
+                return Ok(false);
+            }
+        }
+        Ok(self.config.tiered.is_none() && segments.iter().all(|it| it.damage.is_empty()))
     }
 
     /// Returns `LostBeginning` if a replay from the snapshot at `from` could miss a transaction that began in remote storage. Its
