@@ -17,6 +17,10 @@ use super::world::{World, changed};
 
 impl World {
     pub(super) fn delete_records(&mut self, share: u8) -> Outcome {
+        // Deleting batches that are lost together with the next snapshot also gives up their producers' sequences.
+        if !self.replica(Role::Leader).log.lock()?.knows_all_producers() {
+            return Ok(());
+        }
         let offset = self.committed * (i64::from(share) + 1) / 256;
         self.rules.deleted_below = self.rules.deleted_below.max(offset);
         let leader = self.replica(Role::Leader);

@@ -543,3 +543,23 @@ fn a_segment_whose_deletion_fails_halfway_does_not_block_a_truncation() {
     ];
     run(Topic { policy: Delete, timestamps: Ordered, segment_bytes: 1000 }, &steps);
 }
+
+#[test]
+fn a_producer_that_has_written_since_the_snapshot_can_retry_a_batch_before_it() {
+    let steps = [
+        write(3, false, 29),
+        write(3, false, 23),
+        Settle,
+        write(3, false, 47),
+        Set(SegmentBytes(200)),
+        Reassign,
+        Settle,
+        write(3, true, 206),
+        DeleteAndUndelete(Follower, None),
+        write(3, false, 106),
+        Settle,
+        Failover,
+        Retry { producer: 3, back: 4 },
+    ];
+    run(Topic { policy: CompactAndDelete, timestamps: Missing, segment_bytes: 400 }, &steps);
+}

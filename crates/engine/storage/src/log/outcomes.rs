@@ -42,6 +42,12 @@ impl Log {
         self.unknown_after(self.stored.as_ref()?.derived.snapshot_offset()).next()
     }
 
+    /// Returns whether the producer state has seen every batch, including the damaged ones.
+    #[must_use]
+    pub fn knows_all_producers(&self) -> bool {
+        self.unseen_by_producers().is_none()
+    }
+
     /// Returns `Damaged` if a batch may repeat one that the producer state lacks, and that a repair can still bring back.
     pub(super) fn check_producers_known(&self, header: &BatchHeader) -> Result<(), StorageError> {
         match self.unseen_by_producers() {

@@ -35,8 +35,7 @@ impl Recovery<'_> {
         self.check_replay_from(from, segments)?;
         self.rebuild_indexes_before(from, segments, &usable)?;
         producers.remove_expired(self.now, self.config.producer_id_expiration_ms);
-        let since = Millis(self.now.0.saturating_sub(RESENT_WITHIN_MS));
-        remember_batches(segments, from, &mut producers, since)?;
+        let loaded_at = from;
         let replays_sealed = segments.last().is_some_and(|active| active.base_offset > from);
         if replays_sealed && self.has_all_batches(segments)? {
             forget_emptied_transactions(segments, from, self.plan.limits.contiguous_from, &mut producers)?;
@@ -78,6 +77,9 @@ impl Recovery<'_> {
             }
         }
         self.index_aborted(segments, &replay(segments, from, end, &mut producers, Appended::By(self.now))?)?;
+        // Only the replay shows which producers have written recently.
+        let since = Millis(self.now.0.saturating_sub(RESENT_WITHIN_MS));
+        remember_batches(segments, loaded_at, &mut producers, since)?;
         Ok((snapshot_offset, producers))
     }
 
