@@ -1,5 +1,6 @@
 //! The HTTP listener's health and metrics endpoints, `ottla health`, and the programs that read them.
 
+mod alerts;
 mod cleaner;
 mod clients;
 mod dashboards;

@@ -19,6 +19,7 @@ mod relay;
 mod scale;
 mod scaling;
 mod schemas;
+mod settings;
 mod spellings;
 mod sql;
 mod table;

@@ -5,7 +5,8 @@ use std::fmt::Write as _;
 use std::process::ExitCode;
 
 use super::{ConfigArgs, EXIT_USAGE, report};
-use config::{Config, MetricsAccess, TlsConfig};
+use config::key::Effect;
+use config::{Config, MetricsAccess, TlsConfig, keys};
 use logging::output::{answer, complain};
 use node::clock;
 use transport::tls::{Material, ServerTls};
@@ -19,6 +20,11 @@ pub(super) fn run(args: ConfigArgs) -> ExitCode {
     };
     for advice in config.advice() {
         complain(&format!("warning: {advice}"));
+    }
+    let has_no_effect = |name: &&str| keys::broker_key(name).is_some_and(|key| key.effect != Effect::Full);
+    let ignored: Vec<&str> = config.set_keys().filter(has_no_effect).collect();
+    if !ignored.is_empty() {
+        complain(&format!("note: these keys have no effect in Ottla: {}", ignored.join(", ")));
     }
     let found = match certificates(&config) {
         Ok(found) => found,

@@ -6,9 +6,11 @@
 pub mod config_rules;
 mod governance_reports;
 mod handlers;
+mod setting_reports;
 
 use std::sync::Arc;
 
+use config::DynamicBrokerConfigs;
 use findings::Finding;
 use groups::Groups;
 use groups::group_coordinator::GroupCoordinator;
@@ -26,6 +28,7 @@ pub struct Admin {
     groups: Arc<GroupCoordinator>,
     /// Deletes the partition states of a share group before the group itself is deleted.
     share: Arc<Share>,
+    settings_at_start: DynamicBrokerConfigs,
 }
 
 impl Admin {
@@ -35,6 +38,7 @@ impl Admin {
             node: Arc::clone(node),
             groups: Arc::clone(&groups.coordinator),
             share: Arc::clone(share),
+            settings_at_start: node.image().dynamic_broker_configs(node.node_id),
         })
     }
 }
@@ -45,6 +49,10 @@ impl Service for Admin {
     }
 
     fn findings(&self) -> Vec<Finding> {
-        governance_reports::findings(&self.node)
+        [
+            governance_reports::findings(&self.node),
+            setting_reports::findings(&self.node, &self.settings_at_start),
+        ]
+        .concat()
     }
 }

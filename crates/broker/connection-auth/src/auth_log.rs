@@ -256,10 +256,8 @@ impl AuthenticationLog {
 
     /// Records whether a client's certificate, which is valid for these Unix seconds, is about to expire.
     pub(super) fn check_expiry(&self, peer: SocketAddr, user: &str, valid: &std::ops::Range<i64>) {
-        // Short-lived certificates are renewed automatically, well before their last tenth.
-        let notice_s = (valid.end.saturating_sub(valid.start) / 10).min(30 * 86_400);
         let (identity, reason) = (Identity::new(peer.ip(), "", user), clients::Reason::CertificateExpiring);
-        if valid.end - notice_s < node::clock::now().0 / 1_000 {
+        if findings::expires_soon(valid, node::clock::now().0 / 1_000) {
             let listener = format!("listener {}", self.name);
             self.clients.note(
                 &identity,

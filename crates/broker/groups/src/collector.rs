@@ -95,7 +95,7 @@ impl Counts {
     }
 
     fn collect(&self, families: &mut Families) {
-        families.set(catalog::GROUPS, &[], self.count(|_, _| true));
+        families.set(catalog::GROUPS, &[], self.count(|kind, _| kind == "classic"));
         let states: [(&'static Metric, &str); 5] = [
             (catalog::GROUPS_STABLE, "Stable"),
             (catalog::GROUPS_PREPARING, "PreparingRebalance"),
@@ -104,7 +104,7 @@ impl Counts {
             (catalog::GROUPS_DEAD, "Dead"),
         ];
         for (metric, state) in states {
-            families.set(metric, &[], self.count(|_, it| it == state));
+            families.set(metric, &[], self.count(|kind, it| kind == "classic" && it == state));
         }
         families.set(catalog::GROUP_OFFSETS, &[], self.offsets);
         families.set(catalog::OFFSETS, &[], self.offsets);

@@ -1,6 +1,7 @@
 //! Keeps a broker's logs in order: recovery, checkpoints, retention, compaction, scrubbing and log directories.
 
 mod cleaner_metrics;
+mod cleanup_audit;
 mod handlers;
 mod log_cleaner;
 mod log_dirs;

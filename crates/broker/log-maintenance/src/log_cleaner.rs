@@ -17,6 +17,7 @@ use std::time::Duration;
 use config::{Config, ConfigKey, Value, broker_value, keys};
 use model::{BrokerId, Millis, TopicPartition};
 use node::clock;
+use node::duties::Cause;
 use node::live_configs::LiveConfigs;
 use node::memory::BufferLimits;
 use parking_lot::{Condvar, Mutex};
@@ -32,8 +33,6 @@ use crate::throttle::Throttle;
 
 /// Longest delay before a configuration change is noticed.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
-/// Interval between scans of logs that are not open, whose cleanup settings may have changed.
-const CLOSED_LOGS_INTERVAL: Duration = Duration::from_secs(60);
 /// Sanity limit on the number of cleaner threads.
 const THREADS_MAX: usize = 256;
 
@@ -125,6 +124,19 @@ impl LogCleaning {
         self.cleaner_stats.lock().clone()
     }
 
+    /// Returns why a log is not being compacted, as far as the cleaner knows.
+    pub(crate) fn cause_of_delay(&self, partition: &TopicPartition) -> Cause {
+        if let Some(error) = self.cleaner.failure(partition) {
+            Cause::Failed(format!("its compaction failed: {error}"))
+        } else if !self.config.get_bool(keys::LOG_CLEANER_ENABLE) {
+            Cause::Blocked(format!("{} is false", keys::LOG_CLEANER_ENABLE))
+        } else if self.settings().options.threads == 0 {
+            Cause::Blocked(format!("{} is 0", keys::LOG_CLEANER_THREADS))
+        } else {
+            Cause::Unknown
+        }
+    }
+
     /// Keeps the configured number of threads running until the broker stops. Starts none if
     /// `log.cleaner.enable` is false.
     pub(crate) async fn supervise_threads(self: Arc<Self>) {
@@ -168,12 +180,7 @@ impl LogCleaning {
     }
 
     fn work(&self, index: usize) {
-        let mut scanned_at = None::<Instant>;
         while !self.shutdown.is_cancelled() {
-            if index == 0 && scanned_at.is_none_or(|at| at.elapsed() > CLOSED_LOGS_INTERVAL) {
-                self.open_dirty_logs();
-                scanned_at = Some(Instant::now());
-            }
             let settings = self.settings();
             if index >= settings.options.threads {
                 return;
@@ -206,7 +213,7 @@ impl LogCleaning {
 
     /// Opens logs that an earlier run left dirty. Logs are normally opened on first use, and compaction must
     /// not wait for that.
-    fn open_dirty_logs(&self) {
+    pub(crate) fn open_dirty_logs(&self) {
         for topic in self.replicas.topics() {
             let config = topic.config();
             if !config.cleanup_policy.compact {

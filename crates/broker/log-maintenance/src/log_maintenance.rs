@@ -18,6 +18,7 @@ use replication::TopicConfigs as _;
 use supervisor::{Task, spawn_restarting};
 
 use crate::cleaner_metrics::CleanerCollector;
+use crate::cleanup_audit::CleanupAudit;
 use crate::log_cleaner::LogCleaning;
 use crate::log_dirs::LogDirMonitor;
 use crate::placements::Placements;
@@ -116,6 +117,9 @@ impl Service for LogMaintenance {
         let retention = Arc::new(Retention { node: Arc::clone(&self.node) });
         spawn_restarting("log-cleaner-pool", Arc::clone(&self.log_cleaning), LogCleaning::supervise_threads);
         spawn_restarting("retention", Arc::clone(&retention), Retention::enforce_retention);
+        let audit =
+            CleanupAudit { node: Arc::clone(&self.node), log_cleaning: Arc::clone(&self.log_cleaning) };
+        self.node.spawn_until_shutdown("cleanup-audits", Arc::new(audit), CleanupAudit::run);
         spawn_restarting("log-files", retention, Retention::maintain_files);
         self.node.spawn_until_shutdown("scrubbing", Arc::clone(&self.scrubbing), Scrubbing::schedule);
         // A restart would forget the moves that are running, and start them a second time.

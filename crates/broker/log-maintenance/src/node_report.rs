@@ -12,6 +12,7 @@ impl LogMaintenance {
     pub(crate) fn node_report(&self) -> NodeReport {
         let mut findings = self.log_dir_findings();
         findings.extend(self.scrubbing.findings());
+        findings.extend(self.node.duties.findings(self.node.node_id, clock::now()));
         findings.extend(self.strays.finding());
         findings.extend(self.missing_records_finding());
         findings.extend(self.controller_findings());
@@ -35,11 +36,6 @@ impl LogMaintenance {
                     damage.count, damage.latest
                 );
                 findings.push(checks::FILES_DAMAGED.finding(self.subject(), message));
-            }
-            let logs = self.log_cleaning.uncleanable(dir.path()).partitions;
-            if logs > 0 {
-                let message = format!("{name} has logs that cannot be compacted ({logs})");
-                findings.push(checks::COMPACTION_FAILED.finding(self.subject(), message));
             }
         }
         findings

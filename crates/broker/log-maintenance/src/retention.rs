@@ -38,15 +38,8 @@ impl Retention {
             }
             let this = Arc::clone(&self);
             let pass = move || {
-                let Node { log_manager, replicas, node_id, .. } = &*this.node;
-                let leads = |id: &TopicPartition| {
-                    let image = this.node.image();
-                    image
-                        .topic(&id.topic)
-                        .and_then(|it| it.partition(id.partition))
-                        .is_some_and(|it| it.leader == Some(*node_id))
-                };
-                log_manager.enforce_retention(&**replicas, &leads, now)
+                let node = &this.node;
+                node.log_manager.enforce_retention(&*node.replicas, &|id| leads(node, id), now)
             };
             let pass = file_work::begin(Task::restarted("retention"), pass).await.unwrap_or_default();
             self.node.metrics.retention.add(&pass.expired);
@@ -85,4 +78,10 @@ impl Retention {
             () = self.node.shutdown.cancelled() => false,
         }
     }
+}
+
+pub(crate) fn leads(node: &Node, id: &TopicPartition) -> bool {
+    let image = node.image();
+    let partition = image.topic(&id.topic).and_then(|it| it.partition(id.partition));
+    partition.is_some_and(|it| it.leader == Some(node.node_id))
 }

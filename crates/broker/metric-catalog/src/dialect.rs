@@ -57,8 +57,6 @@ struct Row {
     constant: &'static [(&'static str, &'static str)],
     factor: f64,
     only: &'static [(&'static str, &'static str)],
-    /// Help text. If empty, the metric's own is used.
-    help: &'static str,
     is_zero_if_absent: bool,
 }
 
@@ -108,7 +106,7 @@ impl MetricAlias {
 }
 
 const fn row(name: &'static str, metric: &'static Metric, labels: &'static [&'static str]) -> Row {
-    Row { name, metric, labels, constant: &[], factor: 1.0, only: &[], help: "", is_zero_if_absent: false }
+    Row { name, metric, labels, constant: &[], factor: 1.0, only: &[], is_zero_if_absent: false }
 }
 
 impl Row {
@@ -118,10 +116,6 @@ impl Row {
 
     const fn only(self, only: &'static [(&'static str, &'static str)]) -> Self {
         Self { only, ..self }
-    }
-
-    const fn meaning(self, help: &'static str) -> Self {
-        Self { help, ..self }
     }
 
     const fn times(self, factor: f64) -> Self {
@@ -141,7 +135,6 @@ impl Row {
             only: self.only,
             has_no_sums: true,
             is_zero_if_absent: self.is_zero_if_absent,
-            help: if self.help.is_empty() { self.metric.help } else { self.help },
             ..MetricAlias::of(self.metric)
         }
     }

@@ -49,13 +49,14 @@ impl ResourceWatch {
     }
 
     pub(crate) fn report(&self, node: &Node) -> Resources {
-        let certificates = node
+        let (certificates, certificate_starts) = node
             .live
             .listener_tls
             .lock()
             .iter()
-            .filter_map(|tls| Some((tls.config().listener.clone(), tls.certificate()?.valid.end)))
-            .collect();
+            .filter_map(|tls| Some((tls.config().listener.clone(), tls.certificate()?.valid)))
+            .map(|(listener, valid)| ((listener, valid.end), valid.start))
+            .unzip();
         let samples = self.0.lock();
         let recent = samples.flushes.front().map(|oldest| flushes(node).since(oldest));
         Resources {
@@ -69,6 +70,7 @@ impl ResourceWatch {
                 .collect(),
             connections: connections(node),
             certificates,
+            certificate_starts,
             throttled_topics: throttled_topics(node),
         }
     }

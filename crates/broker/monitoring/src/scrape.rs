@@ -80,6 +80,7 @@ impl Scraper {
             requests::collect(node, &mut memory, now.monotonic, &mut families);
             families.set(catalog::TELEMETRY_CLIENTS, &[], telemetry.client_count(now.monotonic));
             resources::collect(node, &mut families);
+            node.duties.collect(now.wall, &mut families);
             quotas::collect(node, &mut families);
             topics::collect(node, &mut memory, now.monotonic, &mut families);
             cluster::collect(node, &mut memory.quorum, now.monotonic, &mut families);

@@ -16,7 +16,6 @@ use network::counters::histogram::Histogram;
 use network::counters::requests::RequestMetrics;
 use network::counters::shards::Shards;
 use network::counters::traffic::ListenerTraffic;
-use replication::counters::Counter;
 use retention::RetentionCounters;
 use software::ClientSoftware;
 use waiting::Waiting;
@@ -32,16 +31,8 @@ pub struct NodeCounters {
     pub listeners: Vec<Arc<ListenerTraffic>>,
     pub flushes: Arc<FlushTimes>,
     pub retention: RetentionCounters,
-    pub unknown_partitions: UnknownPartitions,
     pub software: ClientSoftware,
     pub clients: Arc<ClientTable>,
-}
-
-/// Counts requests for partitions that this broker does not host, which have no counters of their own.
-#[derive(Debug, Default)]
-pub struct UnknownPartitions {
-    pub produce: Counter,
-    pub fetch: Counter,
 }
 
 impl NodeCounters {
@@ -54,7 +45,6 @@ impl NodeCounters {
             listeners: listener_names.map(|name| Arc::new(ListenerTraffic::new(name))).collect(),
             flushes: Arc::default(),
             retention: RetentionCounters::default(),
-            unknown_partitions: UnknownPartitions::default(),
             software: ClientSoftware::default(),
             clients: Arc::default(),
         }

@@ -20,6 +20,7 @@ pub mod counters;
 mod cut_off;
 pub mod delegation_tokens;
 pub mod descriptors;
+pub mod duties;
 pub mod end_offsets;
 pub mod feature_level;
 pub mod forwarding;

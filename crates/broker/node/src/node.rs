@@ -18,6 +18,7 @@ use tokio_util::sync::CancellationToken;
 use crate::authorization::Authorization;
 use crate::controller_channel::ControllerChannel;
 use crate::counters::NodeCounters;
+use crate::duties::Duties;
 use crate::end_offsets::EndOffsets;
 use crate::live_configs::LiveConfigs;
 use crate::reader::PartitionReader;
@@ -48,6 +49,7 @@ pub struct Node {
     pub compute: Arc<ComputePool>,
     pub response_memory: ResponseMemory,
     pub metrics: Arc<NodeCounters>,
+    pub duties: Duties,
 
     pub shutdown: CancellationToken,
     /// Records the panics of the node's tasks, and the fatal error that forces it to stop.

@@ -110,8 +110,7 @@ impl TopicWriter {
             .map_err(|invalid| ApiError::new(invalid.error_code(), invalid.to_string()))?;
         let records = clamp::unsigned(valid.header.records_count);
         let appended = partition.append_as_leader(&valid, true, now).map_err(|error| error.error_code())?;
-        partition.counters.messages_in.add(records);
-        partition.counters.bytes_in.add(batch.len() as u64);
+        partition.counters.count_own_batch(records, batch.len());
         let end = (appended.leader_epoch, Offset(appended.last_offset.0 + 1));
         let committed = partition.wait_while_leading(end, Instant::now() + APPEND_TIMEOUT).await;
         committed.map_err(|error| error.error_code().into())

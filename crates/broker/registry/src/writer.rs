@@ -215,8 +215,9 @@ async fn commit(head: &Head, records: Vec<Record>) -> Result<Offset, Failure> {
             let appended = partition.append_at(batch, (epoch, end), clock::now());
             let appended = appended
                 .map_err(|error| if index == 0 { not_appended(&error) } else { uncertain(&error) })?;
-            partition.counters.messages_in.add(clamp::unsigned(batch.header.records_count));
-            partition.counters.bytes_in.add(batch.bytes.len() as u64);
+            partition
+                .counters
+                .count_own_batch(clamp::unsigned(batch.header.records_count), batch.bytes.len());
             end = Offset(appended.last_offset.0 + 1);
         }
         Ok::<Offset, Failure>(end)

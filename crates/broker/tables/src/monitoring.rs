@@ -7,8 +7,8 @@ use findings::{Finding, checks};
 use metric_catalog::families::Families;
 use metric_catalog::{Collector, catalog};
 use model::clamp;
-use node::clock;
 use node::service::RECENT;
+use node::{clock, table_topics};
 use timebase::Now;
 
 use crate::Tables;
@@ -49,11 +49,18 @@ pub(crate) struct TableCollector(pub(crate) Arc<Tables>);
 
 impl Collector for TableCollector {
     fn collect(&mut self, _: Now, families: &mut Families) {
+        let node = &self.0.host.node;
         for (report, _) in owned(&self.0) {
             let name = &*report.name;
             families.set(catalog::TABLE_STATE, &[name, &report.state], 1_u64);
             let Some(lag_ms) = report.lag_ms else { continue };
             families.set(catalog::TABLE_LAG, &[name], clamp::timeout(lag_ms).as_secs_f64());
+            let settings = table_topics::settings(&node.config, &node.image(), &report.topic);
+            let is_due = !["backfilling", "waiting", "read-only"].contains(&&*report.state);
+            let overdue = settings
+                .filter(|_| is_due)
+                .map(|it| clamp::timeout(lag_ms).saturating_sub(it.commit_interval));
+            families.set(catalog::TABLE_OVERDUE, &[name], overdue.unwrap_or_default().as_secs_f64());
             families.set(catalog::TABLE_ROWS, &[name], report.rows);
             families.set(catalog::TABLE_FILES, &[name], report.files);
             families.set(catalog::TABLE_INVALID, &[name], report.invalid_records);

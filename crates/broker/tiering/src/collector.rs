@@ -31,6 +31,13 @@ impl Collector for TieringCollector {
         families.set(catalog::REMOTE_UNKNOWN_OBJECTS, &[], tiering.unknown_objects());
         let failing = tiering.lag_warning.lock().failing_partitions();
         families.set(catalog::REMOTE_FAILING_PARTITIONS, &[], failing);
+        let sizes = tiering.remote_sizes.lock().clone();
+        if let Some(total) = sizes.values().copied().sum::<Option<u64>>() {
+            families.set(catalog::REMOTE_LOG_SIZE, &[], total);
+        }
+        for (topic, size) in sizes.iter().filter_map(|(topic, size)| Some((topic, (*size)?))) {
+            families.set(catalog::REMOTE_LOG_SIZE, &[topic], size);
+        }
         let (bytes, segments) = tiering.copy_lag();
         families.set(catalog::REMOTE_COPY_LAG_BYTES, &[], bytes);
         families.set(catalog::REMOTE_COPY_LAG_SEGMENTS, &[], segments);

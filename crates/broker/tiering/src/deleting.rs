@@ -7,6 +7,7 @@
 //! A deleted topic keeps its segments for as long as it can be undeleted. A topic that the cluster metadata merely lacks keeps them for
 //! good, because that metadata may be older than the topic: `orphans.rs` reports them.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use config::{Config, DynamicBrokerConfigs, TopicConfig, keys};
@@ -21,7 +22,7 @@ use remote_store::{
 };
 
 use crate::Tiering;
-use crate::failure::Failure;
+use crate::failure::{Failed, Failure};
 
 impl Tiering {
     pub(super) async fn delete(
@@ -55,7 +56,7 @@ impl Tiering {
     async fn delete_objects(&self, id: &TopicIdPartition, segment: &RemoteSegment) -> Result<(), Failure> {
         self.counters.delete_requests.add(1);
         let deleted = self.store.delete(id, segment).await;
-        Ok(deleted.inspect_err(|_| self.counters.write_failed(&self.counters.delete_errors))?)
+        Ok(deleted.inspect_err(|_| self.counters.delete_errors.add(1))?)
     }
 
     /// Writes a segment's new state and waits until this broker has replayed it.
@@ -100,13 +101,23 @@ impl Tiering {
     async fn delete_leftovers_of_topics(&self, node: &Arc<Node>) {
         let image = node.image();
         let is_responsible = |id: &TopicIdPartition| leader_of(&image, id) == Some(node.node_id);
+        let mut failures = BTreeMap::new();
         for id in self.remote_state.partitions().into_iter().filter(is_responsible) {
-            if !topic_exists(&image, id.topic_id) && self.is_deletion_proven(node, &id) {
-                log_failure(&id, self.delete_partition(node, &id).await);
+            let deleted = if !topic_exists(&image, id.topic_id) && self.is_deletion_proven(node, &id) {
+                self.delete_partition(node, &id).await
             } else if is_remote_storage_disabled(&node.config, &image, &id) {
-                log_failure(&id, self.delete_for_disabled_topic(node, &id).await);
+                self.delete_for_disabled_topic(node, &id).await
+            } else {
+                continue;
+            };
+            if let Err(error) = deleted {
+                tracing::warn!(partition = %id, %error, "failed to delete a topic's remote segments; will retry");
+                let name = id.to_string();
+                let failed = Failed::after(self.failed_leftovers.lock().get(&name), &error);
+                failures.insert(name, failed);
             }
         }
+        *self.failed_leftovers.lock() = failures;
     }
 
     /// Returns whether the metadata records the topic's deletion, or a broker has started to delete the partition.
@@ -153,7 +164,11 @@ impl Tiering {
             return Ok(());
         }
         self.catch_up(node, id).await?;
-        self.write(&node.config, id, event(PartitionDeleteState::Started)).await?;
+        // A store that keeps refusing must not add a record for every attempt.
+        let state = self.remote_state.with((id.topic_id, id.partition), RemotePartition::deletion);
+        if state != Some(PartitionDeleteState::Started) {
+            self.write(&node.config, id, event(PartitionDeleteState::Started)).await?;
+        }
         for segment in
             self.remote_state.with((id.topic_id, id.partition), |remote_state| remote_state.segments())
         {
@@ -162,13 +177,6 @@ impl Tiering {
         self.write(&node.config, id, event(PartitionDeleteState::Finished)).await?;
         tracing::info!(partition = %id, "deleted topic removed from remote storage");
         Ok(())
-    }
-}
-
-/// Logs a failed deletion. The next scan retries it.
-fn log_failure(id: &TopicIdPartition, deleted: Result<(), Failure>) {
-    if let Err(error) = deleted {
-        tracing::warn!(partition = %id, %error, "failed to delete a topic's remote segments; will retry");
     }
 }
 

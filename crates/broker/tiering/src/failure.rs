@@ -1,6 +1,8 @@
 //! Errors of tiered storage operations. A failed operation is retried.
 
-use model::ApiError;
+use model::{ApiError, Millis};
+use node::clock;
+use node::duties::Cause;
 use remote_store::RemoteError;
 use replication::PartitionError;
 
@@ -16,6 +18,32 @@ pub(super) enum Failure {
     NotReplayed,
     #[error("__remote_log_metadata has lost records and is being replayed")]
     Forgotten,
+    /// The uploads of the same pass have succeeded.
+    #[error(transparent)]
+    Deletion(Box<Failure>),
+}
+
+/// An operation whose last attempt failed.
+#[derive(Clone, Debug)]
+pub(super) struct Failed {
+    /// The first of the failures in a row.
+    pub(super) since: Millis,
+    pub(super) has_uploaded: bool,
+    error: String,
+}
+
+impl Failed {
+    pub(super) fn after(earlier: Option<&Self>, failure: &Failure) -> Self {
+        Self {
+            since: earlier.map_or_else(clock::now, |it| it.since),
+            has_uploaded: matches!(failure, Failure::Deletion(_)),
+            error: failure.to_string(),
+        }
+    }
+
+    pub(super) fn cause(&self) -> Cause {
+        Cause::Failed(format!("that failed: {}", self.error))
+    }
 }
 
 impl From<ApiError> for Failure {

@@ -71,7 +71,8 @@ impl Tiering {
                 )) => return,
                 Err(failure) => failure,
             };
-            if let Some(partitions) = self.lag_warning.lock().failed(key_of(partition), Instant::now()) {
+            let failing = self.lag_warning.lock().failed(key_of(partition), &failure, Instant::now());
+            if let Some(partitions) = failing {
                 tracing::warn!(partition = %partition.id(), error = %failure, partitions, "failed to upload or expire remote segments; will retry");
             }
             tokio::time::sleep(pause).await;
@@ -138,7 +139,10 @@ impl LeaderPass<'_> {
         let leftovers = self.delete_leftovers(&view).await;
         // A store that refuses deletions, for lack of a permission or under a retention lock, must not stop uploads: the disk would fill.
         self.copy_all().await?;
-        expired.and(leftovers)
+        expired.and(leftovers).map_err(|failure| match failure {
+            Failure::Partition(_) => failure,
+            _ => Failure::Deletion(Box::new(failure)),
+        })
     }
 
     /// Takes a snapshot of the log, on a thread that may block on the disk.

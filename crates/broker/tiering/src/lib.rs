@@ -21,6 +21,7 @@
 //!
 //! None of this runs without `remote.log.storage.system.enable`.
 
+mod audit;
 mod collector;
 mod concurrency_limit;
 mod deleting;
@@ -44,7 +45,7 @@ mod service;
 mod store_marker;
 mod unverified_store;
 
-use std::collections::HashSet;
+use std::collections::{BTreeMap, HashSet};
 use std::pin::pin;
 use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, Weak};
@@ -64,12 +65,13 @@ use replication::counters::Counter;
 use replication::throttle::Throttle;
 use storage::retention_clock::RetentionClock;
 use supervisor::Task;
-use timebase::Monotonic;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::timeout;
 
+use audit::RemoteSizes;
 use concurrency_limit::ConcurrencyLimit;
 use end_offset_batcher::EndOffsetBatcher;
+use failure::Failed;
 use lag_warning::LagWarning;
 use position::ReplayPositions;
 use remote_read_cache::RemoteReadCache;
@@ -102,6 +104,11 @@ pub struct Tiering {
     /// Limits starting tasks to [`STARTING_TASKS_MAX`].
     start_permits: Arc<Semaphore>,
     lag_warning: Mutex<LagWarning>,
+    /// Set while the checks of the store keep failing.
+    store_failure: Mutex<Option<Failed>>,
+    /// The partitions of deleted topics, and of those without remote storage, whose segments could not be deleted.
+    failed_leftovers: Mutex<BTreeMap<String, Failed>>,
+    remote_sizes: Mutex<RemoteSizes>,
     /// Replicas whose logs are being restarted after the segments in remote storage.
     beginning: Mutex<HashSet<Key>>,
     /// Clock for retention, which delays the effect of a forward jump of the system clock.
@@ -132,16 +139,6 @@ pub struct Counters {
     pub fetch_errors: Counter,
     pub delete_requests: Counter,
     pub delete_errors: Counter,
-    /// Time of the last failed upload or deletion.
-    pub last_write_error: Mutex<Option<Monotonic>>,
-}
-
-impl Counters {
-    /// Counts a failed upload or deletion in `errors`, and records its time.
-    fn write_failed(&self, errors: &Counter) {
-        errors.add(1);
-        *self.last_write_error.lock() = Some(clock::monotonic());
-    }
 }
 
 /// Returns an error message if topics have records in remote storage but this node has it disabled.
@@ -205,6 +202,9 @@ impl Tiering {
             busy: Mutex::default(),
             start_permits: Arc::new(Semaphore::new(STARTING_TASKS_MAX)),
             lag_warning: Mutex::default(),
+            store_failure: Mutex::default(),
+            failed_leftovers: Mutex::default(),
+            remote_sizes: Mutex::default(),
             beginning: Mutex::default(),
             retention_clock: Mutex::default(),
             copying: ConcurrencyLimit::default(),

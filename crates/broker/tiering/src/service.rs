@@ -1,13 +1,11 @@
 //! Runs tiered storage on the node.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use findings::{Finding, checks};
 use metadata::{ConfigResourceKind, MetadataDelta, MetadataImage};
 use metric_catalog::Collector;
-use node::clock;
-use node::service::{RECENT, Service, Tasks};
+use node::service::{Service, Tasks};
 
 use crate::Tiering;
 use crate::collector::TieringCollector;
@@ -39,6 +37,7 @@ impl Service for Tiering {
             Self::run_deleted_topic_cleanup,
         );
         node.spawn_until_shutdown("tiering-orphans", Arc::clone(&self), Self::run_orphan_scans);
+        node.spawn_until_shutdown("tiering-audits", Arc::clone(&self), Self::run_audits);
         node.spawn_until_shutdown("tiering-scans", self, Self::run_partition_scans);
     }
 
@@ -46,14 +45,6 @@ impl Service for Tiering {
         let Some(node) = self.node.upgrade() else { return Vec::new() };
         let (id, mut findings) = (node.node_id, Vec::new());
         let subject = format!("broker {id}");
-        let age_ms = self.counters.last_write_error.lock().map(|time| clock::monotonic().ms_since(time));
-        if let Some(age) =
-            age_ms.map(|ms| Duration::from_millis(ms.unsigned_abs())).filter(|age| *age < RECENT)
-        {
-            let message =
-                format!("Broker {id} failed to upload or delete a remote segment {} s ago", age.as_secs());
-            findings.push(checks::REMOTE_WRITES_FAIL.finding(&subject, message));
-        }
         let unknown = self.unknown_objects();
         if unknown > 0 {
             let message =

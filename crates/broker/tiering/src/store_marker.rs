@@ -16,7 +16,7 @@ use node::topics::REMOTE_LOG_METADATA;
 use node::{Node, shards};
 use remote_store::RemoteError;
 
-use crate::failure::Failure;
+use crate::failure::{Failed, Failure};
 use crate::leading::random_id;
 use crate::{Tiering, metadata_topic, tiered_partitions};
 
@@ -45,6 +45,9 @@ impl Tiering {
             if let (Err(error), LOG_AFTER_FAILURES) = (&verified, failures) {
                 tracing::warn!(%error, "failed to verify remote storage; uploads and the deletion of uploaded local segments are paused");
             }
+            let lasting = verified.as_ref().err().filter(|_| failures >= LOG_AFTER_FAILURES);
+            let earlier = self.store_failure.lock().clone();
+            *self.store_failure.lock() = lasting.map(|error| Failed::after(earlier.as_ref(), error));
             let is_well = verified.is_ok() && self.store.id().is_some();
             tokio::time::sleep(if is_well {
                 CHECK_INTERVAL

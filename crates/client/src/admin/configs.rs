@@ -119,12 +119,22 @@ pub async fn describe_with(
     resources: &[Resource],
     details: Details,
 ) -> ConfigAnswers<Vec<DescribeConfigsResourceResult>> {
+    describe_keys(cluster, resources, &[], details).await
+}
+
+/// Like [`describe_with`], for only these keys unless there are none. Ottla describes its own keys only if they are set or named.
+pub async fn describe_keys(
+    cluster: &Cluster,
+    resources: &[Resource],
+    keys: &[&str],
+    details: Details,
+) -> ConfigAnswers<Vec<DescribeConfigsResourceResult>> {
     let mut answers = Vec::with_capacity(resources.len());
     for (broker, resources) in batches(resources, |resource| resource, DESCRIBED_PER_REQUEST) {
         let resource = |resource: &&Resource| DescribeConfigsResource {
             resource_type: resource.kind as i8,
             resource_name: resource.name.as_str().into(),
-            configuration_keys: None,
+            configuration_keys: (!keys.is_empty()).then(|| keys.iter().map(|key| (*key).into()).collect()),
             ..DescribeConfigsResource::default()
         };
         let request = DescribeConfigsRequest {

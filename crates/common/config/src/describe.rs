@@ -104,6 +104,33 @@ pub fn describe_client_metrics(config: &Config, overrides: &ConfigImage) -> Vec<
         .collect()
 }
 
+/// Describes one of Ottla's own keys that the other descriptions omit because it is not set. `key` is one of a topic, a group or a broker.
+#[must_use]
+pub fn describe_unset(
+    config: &Config,
+    dynamic: &DynamicBrokerConfigs,
+    key: &'static ConfigKey,
+) -> Option<DescribedConfig> {
+    if !key.is_own() {
+        return None;
+    }
+    let Some(broker_key) =
+        key.broker_key.map_or(Some(key), keys::broker_key).filter(|it| it.update != Update::PerEntity)
+    else {
+        return Some(entity_entry(config, dynamic, key, None, shown(key, &Value::default_of(key))));
+    };
+    let value = shown(key, &broker_value(config, dynamic, broker_key));
+    Some(broker_entry(key, value, synonyms_of(config, dynamic, broker_key.name)))
+}
+
+impl ConfigKey {
+    /// Returns whether Apache Kafka lacks the key.
+    #[must_use]
+    pub fn is_own(&self) -> bool {
+        self.name.starts_with(OWN_PREFIX) || self.name.starts_with("confluent.")
+    }
+}
+
 /// Prefix of the keys that Kafka does not have.
 const OWN_PREFIX: &str = "ottla.";
 
@@ -116,11 +143,7 @@ pub fn describe_broker(config: &Config, dynamic: &DynamicBrokerConfigs) -> Vec<D
         [&dynamic.broker, &dynamic.cluster_default].iter().any(|layer| layer.get(key.name).is_some())
     };
     let is_shown = |key: &ConfigKey| {
-        if key.name.starts_with(OWN_PREFIX) || key.name.starts_with("confluent.") {
-            config.static_value(key.name).is_some()
-        } else {
-            !key.internal || is_set(key)
-        }
+        if key.is_own() { config.static_value(key.name).is_some() } else { !key.internal || is_set(key) }
     };
     let declared = by_name(keys::broker_keys().filter(|key| is_shown(key))).map(|key| {
         let mut synonyms = synonyms_of(config, dynamic, key.name);

@@ -39,6 +39,7 @@ mod sasl;
 mod secret;
 mod security_keys;
 mod sign_on;
+mod stored;
 pub mod table;
 mod text;
 mod tls;
@@ -57,7 +58,7 @@ use std::time::Duration;
 pub use cordoned::CordonedLogDirs;
 pub use describe::{
     ConfigSource, DescribedConfig, Synonym, describe_broker, describe_client_metrics,
-    describe_default_broker, describe_group, describe_topic, listener_key,
+    describe_default_broker, describe_group, describe_topic, describe_unset, listener_key,
 };
 pub use duration::{parse_duration_ms, parse_signed_duration_ms};
 pub use dynamic::{DynamicBrokerConfigs, broker_synonyms, broker_value};
@@ -78,6 +79,7 @@ pub use properties::read_properties;
 pub use sasl::{OutboundCredentials, PlainUsers, SaslConfig, SaslMechanism};
 pub use secret::Secret;
 pub use sign_on::{SignOnConfig, oauth_parameters};
+pub use stored::{UnreadKey, awaiting_restart};
 pub use text::{decode_text, read_text};
 pub use tls::{ClientAuth, Store, TlsConfig, TlsVersion};
 pub use topic_config::{TopicConfig, topic_log_config};

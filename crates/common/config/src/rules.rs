@@ -3,6 +3,7 @@
 mod addresses;
 
 use super::error::Problem;
+use super::stored::UnreadKey;
 use super::value::parse_list;
 use super::value_rules::{self, Violation};
 use super::{
@@ -63,6 +64,8 @@ pub(super) fn advice(config: &Config) -> Vec<String> {
             advice.push(format!("{} has no effect here", named(config, key)));
         }
     }
+    let misspelt = config.extra_settings().filter(|name| UnreadKey::of(name) == Some(UnreadKey::Capitals));
+    advice.extend(misspelt.map(|name| format!("{name} {}", UnreadKey::Capitals)));
     // These controllers may have formed a quorum once, yet fail to do so again after all of them have
     // stopped.
     if config.has_role(CONTROLLER) && config.get_list(keys::CONTROLLER_QUORUM_BOOTSTRAP_SERVERS).len() > 1 {

@@ -209,7 +209,7 @@ impl<'a> TopicConfig<'a> {
             "uncompressed" => (Compression::None, None),
             "gzip" => (Compression::Gzip, Some(self.int(topic::COMPRESSION_GZIP_LEVEL)).filter(|l| *l != -1)),
             "snappy" => (Compression::Snappy, None),
-            "lz4" => (Compression::Lz4, Some(self.int(topic::COMPRESSION_LZ4_LEVEL))),
+            "lz4" => (Compression::Lz4, None),
             "zstd" => (Compression::Zstd, Some(self.int(topic::COMPRESSION_ZSTD_LEVEL))),
             _ => return TopicCompression::Producer,
         };

@@ -93,6 +93,10 @@ checks! {
         );
     LOOPBACK_ADDRESS = "KafkaLoopbackAddress", Warning, Brokers,
         "Set the broker's advertised.listeners to an address that its clients can reach.";
+    RESTART_NEEDED = "KafkaRestartNeeded", Warning, Brokers,
+        "Restart the broker. Until then the old value applies, so a user that was removed can still authenticate.";
+    SETTING_UNREAD = "KafkaSettingIgnored", Warning, Brokers,
+        "Remove it with `ottla config unset RESOURCE KEY`, and set the key that was meant.";
     CLOCK_SKEW = "KafkaClockSkew", Warning, Brokers,
         "Synchronize the clocks with NTP. Record timestamps, retention and certificate validity depend on them.",
         alert("increase(ottla_clock_steps_total[10m]) > 0", "0m", "The clock of {{ $labels.instance }} was stepped");
@@ -179,7 +183,7 @@ checks! {
     TABLE_FAILING = "KafkaTableFailing", Degraded, Partitions,
         "Remove the cause that `ottla table describe TABLE` gives. A stopped table also needs `ottla table resume TABLE`.",
         alert(
-            "max by (kafka_cluster, table) (ottla_table_state{state=~\"retrying|stopped|resuming\"}) > 0",
+            "max by (kafka_cluster, table) (ottla_table_state{state=~\"retrying|stopped|resuming\"} > 0 or ottla_table_overdue_seconds > 900)",
             "10m",
             "Table {{ $labels.table }} of cluster {{ $labels.kafka_cluster }} is not being written"
         );
@@ -244,19 +248,33 @@ checks! {
             "30m",
             "{{ $labels.log_dir }} of {{ $labels.instance }} is almost full, or will be within a day"
         );
-    COMPACTION_FAILED = "KafkaLogsNotCompacted", Warning, Disks,
-        "Search the broker's log for `not compacted`, remove the cause, and restart the broker.",
+    RETENTION_OVERDUE = "KafkaRetentionOverdue", Warning, Disks,
+        "Remove the cause that `ottla doctor` gives, or search the broker's log for `retention`. The segments are then deleted.",
         alert(
-            "sum by (instance) (kafka_log_logcleanermanager_uncleanable_partitions_count) > 0",
-            "15m",
-            "{{ $value }} logs of {{ $labels.instance }} cannot be compacted and keep growing"
+            "ottla_retention_overdue_seconds > 900",
+            "5m",
+            "{{ $labels.instance }} keeps records that expired {{ $value | humanizeDuration }} ago"
+        );
+    COMPACTION_FAILED = "KafkaLogsNotCompacted", Warning, Disks,
+        "Remove the cause that `ottla doctor` gives. If the broker's log says `not be compacted until`, also restart the broker.",
+        alert(
+            "ottla_compaction_overdue_seconds > 900",
+            "5m",
+            "A log of {{ $labels.instance }} has waited {{ $value | humanizeDuration }} for compaction, and keeps growing"
+        );
+    ERASURE_OVERDUE = "KafkaErasureOverdue", Warning, Disks,
+        "Remove the cause that `ottla doctor` gives. If the cleaner is too slow, raise log.cleaner.threads or log.cleaner.io.max.bytes.per.second.",
+        alert(
+            "ottla_erasure_overdue_seconds > 900",
+            "5m",
+            "{{ $labels.instance }} keeps values {{ $value | humanizeDuration }} beyond max.compaction.lag.ms"
         );
     REMOTE_WRITES_FAIL = "KafkaRemoteWritesFail", Warning, Disks,
-        "Fix the cause that the broker's log gives, such as a missing permission on the bucket. The broker keeps retrying.",
+        "Remove the cause that `ottla doctor` gives, such as a missing permission on the bucket or a low remote.log.manager.copy.max.bytes.per.second. The broker keeps retrying.",
         alert(
-            "increase(kafka_server_brokertopicmetrics_remotecopyerrors_total[10m]) + increase(kafka_server_brokertopicmetrics_remotedeleteerrors_total[10m]) > 0",
-            "15m",
-            "{{ $labels.instance }} fails to upload or delete remote segments"
+            "ottla_remote_upload_overdue_seconds > 900 or ottla_remote_deletion_overdue_seconds > 900",
+            "5m",
+            "{{ $labels.instance }} is {{ $value | humanizeDuration }} late with an upload to remote storage, or a deletion there"
         );
     RESTORE_UNCONFIRMED = "KafkaRestoreUnconfirmed", Degraded, Brokers,
         "If this cluster replaces the one that it was copied from, run `ottla cluster confirm-original`. In a restore drill, leave it waiting.";
@@ -324,9 +342,9 @@ checks! {
     TRANSACTION_HANGING = "KafkaTransactionOpen", Degraded, Clients,
         "`ottla txn list` shows the open transactions, and `ottla doctor` whether one must be aborted.",
         alert(
-            "kafka_server_transaction_coordinator_metrics_active_transaction_total_time_max > 900000",
-            "5m",
-            "A transaction has been open for over 15 minutes and blocks read_committed consumers"
+            "kafka_server_replicamanager_partitionswithlatetransactionscount > 0",
+            "1m",
+            "{{ $value }} partitions of {{ $labels.instance }} have a hanging transaction, which blocks read_committed consumers"
         );
     DEAD_LETTER_TOPIC = "KafkaDeadLetterTopicMisconfigured", Warning, Clients,
         "Set up the dead-letter topic as `ottla doctor` and the broker's log describe.",
@@ -350,7 +368,7 @@ checks! {
             "The schema registry of {{ $labels.instance }} cannot read _schemas"
         );
     SCHEMAS_MALFORMED = "KafkaSchemaRecordsMalformed", Warning, Clients,
-        "Read the records with `ottla consume _schemas`, and register any missing schema again. Grant Write on _schemas only to mirrors.",
+        "Read the records with `ottla consume _schemas`, register any missing schema again, and write a tombstone for each remaining key. Grant Write on _schemas only to mirrors.",
         alert(
             "max by (kafka_cluster) (ottla_registry_malformed_records) > 0",
             "15m",
@@ -374,7 +392,7 @@ checks! {
     CERTIFICATE_EXPIRING = "KafkaCertificateEnds", Warning, Clients,
         "Replace the file that ssl.keystore.location names. Ottla reloads it without a restart.",
         alert(
-            "ottla_certificate_expiry_timestamp_seconds - time() < 30 * 24 * 3600",
+            "ottla_certificate_expiry_timestamp_seconds - time() < 30 * 24 * 3600 unless ottla_certificate_expiry_timestamp_seconds - time() > (ottla_certificate_expiry_timestamp_seconds - ottla_certificate_start_timestamp_seconds) / 10",
             "1h",
             "The certificate of listener {{ $labels.listener }} expires in {{ $value | humanizeDuration }}"
         );

@@ -6,6 +6,8 @@
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 use std::time::Duration;
 
+use model::ErrorCode;
+
 macro_rules! counters {
     ($($(#[doc = $doc:literal])+ $name:ident),*) => {
         /// Counters since the broker started.
@@ -47,17 +49,19 @@ counters! {
     produce_requests,
     /// Consumer fetch requests that included the partition.
     fetch_requests,
+    /// Follower fetch requests that included the partition.
+    replica_fetch_requests,
     /// Produce requests that appended to the partition and no longer wait for its replicas.
     timed_produces,
     /// The sum of the latencies of `timed_produces`, in microseconds.
     produce_us,
     /// The sum of the latencies of `fetch_requests` in microseconds, without the wait for new records.
     fetch_us,
-    /// Produce requests that failed for the partition.
+    /// Produce requests that failed for the partition unexpectedly.
     failed_produce_requests,
-    /// Fetch requests that failed for the partition.
+    /// Fetch requests that failed for the partition unexpectedly.
     failed_fetch_requests,
-    /// Times that a replica left the ISR while this broker was the leader.
+    /// Times that this broker, as the leader, removed a replica from the ISR.
     isr_shrinks,
     /// Times that a replica joined the ISR while this broker was the leader.
     isr_expands,
@@ -68,11 +72,52 @@ counters! {
 }
 
 impl PartitionCounters {
+    pub(crate) fn count_isr_change(&self, size_before: usize, size_after: usize) {
+        self.isr_shrinks.add(u64::from(size_after < size_before));
+        self.isr_expands.add(u64::from(size_after > size_before));
+    }
+
+    /// Counts a batch that the broker has appended on its own behalf, as Kafka does.
+    pub fn count_own_batch(&self, records: u64, bytes: usize) {
+        self.produce_requests.add(1);
+        self.messages_in.add(records);
+        self.bytes_in.add(bytes as u64);
+    }
+
+    /// Counts a refused batch, unless Kafka takes its error for an ordinary event.
+    pub fn count_failed_produce(&self, error: ErrorCode) {
+        use ErrorCode::{CorruptMessage, MessageTooLarge, RecordListTooLarge};
+        let is_ordinary = is_about_placement(error)
+            || matches!(error, MessageTooLarge | RecordListTooLarge | CorruptMessage);
+        self.failed_produce_requests.add(u64::from(!is_ordinary));
+    }
+
+    /// The same for a fetch.
+    pub fn count_failed_fetch(&self, error: ErrorCode) {
+        let is_ordinary = is_about_placement(error) || error == ErrorCode::OffsetOutOfRange;
+        self.failed_fetch_requests.add(u64::from(!is_ordinary));
+    }
+
     #[inline]
     pub fn time_produce(&self, latency: Duration) {
         self.timed_produces.add(1);
         self.produce_us.add_micros(latency);
     }
+}
+
+/// Returns whether the error sends the client to another broker, or makes it refresh its metadata.
+fn is_about_placement(error: ErrorCode) -> bool {
+    matches!(
+        error,
+        ErrorCode::UnknownTopicOrPartition
+            | ErrorCode::UnknownTopicId
+            | ErrorCode::InconsistentTopicId
+            | ErrorCode::NotLeaderOrFollower
+            | ErrorCode::UnknownLeaderEpoch
+            | ErrorCode::FencedLeaderEpoch
+            | ErrorCode::ReplicaNotAvailable
+            | ErrorCode::KafkaStorageError
+    )
 }
 
 /// A monotonically increasing counter.

@@ -78,6 +78,7 @@ pub struct Counts {
 pub struct Malformed {
     pub offset: i64,
     pub reason: String,
+    key_hash: Option<u64>,
 }
 
 impl State {

@@ -27,6 +27,7 @@ mod copies;
 mod damaged;
 mod deep_check;
 mod derived;
+mod due;
 mod durability;
 mod epochs;
 mod flushing;
@@ -72,6 +73,7 @@ pub(crate) use cleaning::{
 };
 pub use copies::{CopiedBatches, InvalidCopy};
 pub use deep_check::set_deep_checks;
+pub use due::{DueWork, Obstacle};
 use durability::Durability;
 use epochs::Epochs;
 pub use read::ReadBounds;

@@ -107,6 +107,13 @@ static EXCUSES: Mutex<Vec<Excuse>> = Mutex::new(Vec::new());
 static UNCERTAINTIES: Mutex<Vec<String>> = Mutex::new(Vec::new());
 static STOPPING: Mutex<Vec<Process>> = Mutex::new(Vec::new());
 
+static IS_MUTED: AtomicBool = AtomicBool::new(false);
+
+/// Accepts all messages, for a run whose faults are beyond the guarantees.
+pub(crate) fn mute() {
+    IS_MUTED.store(true, Ordering::Relaxed);
+}
+
 /// Notes that a fault has begun. Its excuse lasts until [`end`].
 pub(crate) fn expect(machine: Machine, cause: Cause) {
     // The deep check takes intact batches for the truth, but a flipped offset or a skipped marker leaves them intact.
@@ -202,6 +209,9 @@ pub(crate) fn expect_stop(process: Process) {
 }
 
 pub(crate) fn check(level: Level, line: &str) {
+    if IS_MUTED.load(Ordering::Relaxed) {
+        return;
+    }
     let has = |parts: &[&str]| level <= Level::WARN && parts.iter().any(|part| line.contains(part));
     if has(&[UNCERTAIN]) {
         UNCERTAINTIES.lock().push(line.to_owned());

@@ -84,6 +84,10 @@ pub(crate) struct Appended {
 
 struct Timing {
     sync_time: Duration,
+    /// The time of a write to a segment.
+    write_time: Duration,
+    /// The next write to a file that ends in this panics.
+    panics_at: Option<&'static str>,
     /// The process is paused.
     is_idle: bool,
     /// From this time on, no operation is still delayed by a fault that has ended.
@@ -115,6 +119,8 @@ impl Disk {
             writes: pick(&[Synced, Blocking, Background, Background]),
             timing: Arc::new(Mutex::new(Timing {
                 sync_time,
+                write_time: Duration::ZERO,
+                panics_at: None,
                 is_idle: false,
                 prompt_from: Duration::ZERO,
                 hung_below: None,
@@ -221,6 +227,21 @@ impl Disk {
         self.disturb().sync_time = time;
     }
 
+    pub(crate) fn set_write_time(&self, time: Duration) {
+        self.disturb().write_time = time;
+    }
+
+    /// Stands in for a bug of the code that makes the next write to a file that ends in `suffix`.
+    pub(crate) fn panic_at_write_of(&self, suffix: &'static str) {
+        self.timing.lock().panics_at = Some(suffix);
+    }
+
+    /// Returns the size of a segment's batches.
+    pub(crate) fn written_bytes(&self, segment: &Path) -> u64 {
+        let bytes = read_file(&self.fs, segment).unwrap();
+        Batches::new(&bytes).map_while(Result::ok).map(|(_, batch)| batch.len() as u64).sum()
+    }
+
     pub(crate) fn set_hung(&self, below: Option<&'static str>) {
         self.disturb().hung_below = below;
     }
@@ -257,6 +278,13 @@ impl Disk {
             at == 0
                 && self.appends.lock().get(*log).is_some_and(|it| elapsed() < it.last_write + SYNC_TIME_MAX)
         });
+        let bug = self.timing.lock().panics_at.take_if(|suffix| path.to_string_lossy().ends_with(*suffix));
+        assert!(bug.is_none(), "{}", crate::history::STAGED_PANIC);
+        let write_time = self.timing.lock().write_time;
+        if !write_time.is_zero() && log_of_segment(path).is_some() {
+            sleep(write_time);
+        }
+        self.fs.set_time(Millis(client::now_ms()));
         self.note_write(path, parts, at);
         file.write_at(parts, at)?;
         if let Some(log) = log

@@ -18,6 +18,8 @@ pub(crate) const MARK: &str = "mark ";
 /// Begins the line with the simulated seconds that a run took.
 pub(crate) const PASSED: &str = "passed after ";
 pub(crate) const FAILED: &str = "FAILED: ";
+/// The message of the only panic that does not end a run.
+pub(crate) const STAGED_PANIC: &str = "a staged panic";
 /// More events from one statement mean that something retries without a pause.
 const EVENTS_MAX: u32 = 20_000;
 /// Stack frames that are shown for a panic of the product.
@@ -43,6 +45,9 @@ static AMBUSH: Mutex<Option<(u64, oneshot::Sender<Machine>)>> = Mutex::new(None)
 pub(crate) fn begin() {
     tracing::subscriber::set_global_default(Recorder).unwrap();
     std::panic::set_hook(Box::new(|panic| {
+        if panic.payload_as_str() == Some(STAGED_PANIC) {
+            return;
+        }
         let location = panic.location().map(ToString::to_string).unwrap_or_default();
         if !location.starts_with("crates/testing") {
             let backtrace = Backtrace::force_capture().to_string();

@@ -7,7 +7,8 @@
 //!                                               └──────────────────▶ ledger ◀─────────────────────┘
 //! ```
 //!
-//! The faults are a script, which is drawn first. `twins` is a second scenario, for idle partitions, and `calm` a third, which spans days.
+//! The faults are a script, which is drawn first. `twins` is a second scenario, for idle partitions, `calm` a third, which spans days,
+//! and `drills` a fourth, for the alerts.
 //!
 //! Each seed runs in a process of its own (`runner`). A violation is a panic, which ends the process with its `history`.
 //! `docs/testing.md` has the commands.
@@ -22,6 +23,7 @@ mod clients;
 mod clocks;
 mod convergence;
 mod disk;
+mod drills;
 mod faults;
 mod focus;
 mod history;

@@ -16,7 +16,16 @@ use crate::random::pause;
 const BUCKET: &str = "/bucket";
 const MODIFIED: &str = "Fri, 15 Jan 2027 08:00:00 GMT";
 
+/// The requests for which the credentials lack the permission.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Refusal {
+    Nothing,
+    Deletions,
+    Everything,
+}
+
 pub(crate) struct ObjectStore {
+    pub(crate) refusal: Mutex<Refusal>,
     pub(crate) machine: Machine,
     /// Percentage of requests that fail. Half of those have taken effect.
     pub(crate) failures: AtomicU32,
@@ -28,6 +37,7 @@ pub(crate) struct ObjectStore {
 impl ObjectStore {
     pub(crate) fn start() -> Arc<Self> {
         let store = Arc::new(Self {
+            refusal: Mutex::new(Refusal::Nothing),
             machine: Machine::new("store"),
             failures: AtomicU32::new(0),
             changes: AtomicU32::new(0),
@@ -48,6 +58,14 @@ impl ObjectStore {
     /// Reads an object by its URL, without a request.
     pub(crate) fn read(&self, url: &str) -> Option<Bytes> {
         self.objects.lock().get(url.strip_prefix("s3://bucket/")?).cloned()
+    }
+
+    /// Writes or removes an object, without a request.
+    pub(crate) fn set(&self, key: &str, content: Option<&'static [u8]>) {
+        match content {
+            Some(content) => self.objects.lock().insert(key.to_owned(), Bytes::from_static(content)),
+            None => self.objects.lock().remove(key),
+        };
     }
 
     pub(crate) fn keys(&self) -> Vec<String> {
@@ -110,6 +128,12 @@ async fn handle(
     body: Bytes,
 ) -> Response {
     pause(1..=40).await;
+    let refusal = *store.refusal.lock();
+    if refusal == Refusal::Everything
+        || refusal == Refusal::Deletions && matches!(method, Method::DELETE | Method::POST)
+    {
+        return StatusCode::FORBIDDEN.into_response();
+    }
     let fails = rand::random_ratio(store.failures.load(Ordering::Relaxed), 100);
     let response = (!fails || rand::random()).then(|| store.apply(&method, &uri, &headers, body));
     pause(1..=40).await;

@@ -7,6 +7,7 @@ use crate::random::{one_in, pick};
 
 pub(crate) const BROKER_PORT: u16 = 9092;
 pub(crate) const CONTROLLER_PORT: u16 = 9093;
+pub(crate) const METRICS_PORT: u16 = 9644;
 
 pub(crate) const JOURNAL_DIR: &str = "ottla.flush.journal.dir";
 const LEADER_BALANCE_INTERVAL: &str = "leader.imbalance.check.interval.seconds";
@@ -146,6 +147,23 @@ impl Plan {
         plan
     }
 
+    /// Returns the plan of a drill, with the brokers from 1 to `brokers`. Its background work has the default intervals.
+    pub(crate) fn of_drill(brokers: i32, controllers: &[i32]) -> Self {
+        Self {
+            brokers: (1..=brokers).collect(),
+            controllers: controllers.to_vec(),
+            has_tables: true,
+            tuning: settings(&[
+                ("ottla.metrics.listener", &format!("0.0.0.0:{METRICS_PORT}")),
+                ("remote.log.manager.task.interval.ms", "30000"),
+                ("log.initial.task.delay.ms", "30000"),
+                ("producer.id.expiration.check.interval.ms", "600000"),
+                ("transaction.abort.timed.out.transaction.cleanup.interval.ms", "10000"),
+            ]),
+            ..Self::of_twins(0)
+        }
+    }
+
     /// Returns the plan of a small cluster with the same tuning, for mirrors.
     pub(crate) fn second_cluster(&self) -> Self {
         let brokers: Vec<i32> = pick(&[11..=11, 11..=13]).collect();
@@ -182,8 +200,7 @@ impl Plan {
 
     pub(crate) fn settings_of(&self, node: i32) -> Settings {
         let (replicas, min_isr) = (self.replicas().to_string(), self.replicas().min(2).to_string());
-        let mut all = self.tuning.clone();
-        all.extend(self.addresses_of(node));
+        let mut all = self.addresses_of(node);
         if self.focus == Focus::Scale {
             all.insert("broker.rack".to_owned(), RACKS[node as usize % RACKS.len()].to_owned());
         }
@@ -237,6 +254,7 @@ impl Plan {
                 ("remote.log.manager.task.interval.ms", "1000"),
             ]));
         }
+        all.extend(self.tuning.clone());
         all
     }
 

@@ -7,7 +7,7 @@ use crate::faults::{STRIKE, Strikes};
 use crate::history::{self, FAILED, MARK, PASSED};
 
 const CHILD_SEED: &str = "OTTLA_SIMULATED_SEED";
-const TWIN: &str = "TWIN";
+const SCENARIO: &str = "SCENARIO";
 const STRIKES: &str = "STRIKES";
 /// One seed in this many is a calm run.
 const CALM_RARITY: u64 = 16;
@@ -21,21 +21,26 @@ pub(crate) enum Scenario {
     Faults,
     CalmTwin,
     RestartedTwin,
+    /// The seed is the drill's index.
+    Drill,
 }
 
 impl Scenario {
-    /// Returns the scenario that the variable `TWIN` selects.
+    /// Returns the scenario that the variable `SCENARIO` selects.
     pub(crate) fn from_env() -> Self {
-        let name = std::env::var(TWIN).ok();
-        let all = [Self::Faults, Self::CalmTwin, Self::RestartedTwin];
-        all.into_iter().find(|it| it.twin() == name.as_deref()).expect("TWIN is `calm` or `restarted`")
+        let name = std::env::var(SCENARIO).ok();
+        let all = [Self::Faults, Self::CalmTwin, Self::RestartedTwin, Self::Drill];
+        all.into_iter()
+            .find(|it| it.name() == name.as_deref())
+            .expect("SCENARIO is `calm`, `restarted` or `drill`")
     }
 
-    fn twin(self) -> Option<&'static str> {
+    fn name(self) -> Option<&'static str> {
         match self {
             Self::Faults => None,
             Self::CalmTwin => Some("calm"),
             Self::RestartedTwin => Some("restarted"),
+            Self::Drill => Some("drill"),
         }
     }
 }
@@ -148,7 +153,7 @@ pub(crate) fn strikes_from_env() -> Strikes {
 /// Returns the environment variables that change a seed's run. `BUGS` names those that `tests/bugs/switches.py` has put behind switches.
 fn switches(scenario: Scenario) -> impl Iterator<Item = (&'static str, String)> {
     let bugs = std::env::var("BUGS").ok().map(|bugs| ("BUGS", bugs));
-    bugs.into_iter().chain(scenario.twin().map(|twin| (TWIN, twin.to_owned())))
+    bugs.into_iter().chain(scenario.name().map(|name| (SCENARIO, name.to_owned())))
 }
 
 virtual_os::before_main!(child);
@@ -172,6 +177,7 @@ fn child() {
         match scenario {
             Scenario::Faults if seed % CALM_RARITY == CALM_RARITY - 1 => crate::calm::run(seed, strikes),
             Scenario::Faults => crate::scenario::run(seed, strikes),
+            Scenario::Drill => crate::drills::run(seed as usize),
             twin => crate::twins::run(seed, twin == Scenario::RestartedTwin),
         }
         history::pass()

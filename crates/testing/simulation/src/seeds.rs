@@ -1,14 +1,17 @@
 //! The tests: fixed seeds in every run, and others on demand.
 
+use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, mpsc};
 use std::thread;
 use std::time::{Duration, Instant};
 
+use testkit::alerts;
+
 use crate::faults::Strikes;
 use crate::marks::Marks;
 use crate::runner::{Run, Scenario, strikes_from_env};
-use crate::twins;
+use crate::{drills, twins};
 
 fn number(variable: &str) -> Option<u64> {
     std::env::var(variable)
@@ -55,6 +58,33 @@ fn twins_agree() {
 #[test]
 fn twins_of_a_single_node_agree() {
     (4..=52).step_by(4).for_each(compare_twins);
+}
+
+#[test]
+#[ignore = "tier 2: needs prometheus"]
+fn every_alert_fires_and_clears() {
+    let rules = findings::alert_rules();
+    let next = AtomicU64::new(0);
+    let play = || {
+        let indexes = std::iter::repeat_with(|| next.fetch_add(1, Ordering::Relaxed));
+        let runs = indexes
+            .map_while(|index| Some((drills::ALL.get(index as usize)?.0, Run::with(Scenario::Drill, index))));
+        runs.collect::<Vec<_>>()
+    };
+    let runs =
+        thread::scope(|scope| [(); 2].map(|()| scope.spawn(play)).map(|thread| thread.join().unwrap()));
+    let mut unproven: BTreeSet<_> =
+        rules.lines().filter_map(|line| Some(line.split_once("- alert: ")?.1)).collect();
+    unproven.retain(|name| !alerts::OF_REAL_PROCESSES.contains(name));
+    for (name, run) in runs.iter().flatten() {
+        run.assert_passed();
+        let lines = |prefix| run.events().filter_map(move |line| Some(line.split_once(prefix)?.1));
+        let dir = tempfile::tempdir().unwrap();
+        let verdict = alerts::run(dir.path(), &rules, lines(drills::TEST).next().unwrap());
+        verdict.unwrap_or_else(|error| panic!("{name}: {error}\nFor the whole history: {}", run.command()));
+        lines(drills::PROVEN).for_each(|name| _ = unproven.remove(name));
+    }
+    assert!(unproven.is_empty(), "no drill makes these alerts fire: {unproven:?}");
 }
 
 /// Prints the history of `SEED`, if that is set.

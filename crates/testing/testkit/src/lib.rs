@@ -1,6 +1,7 @@
 //! Test support: a retrying client, a raw client that sends valid or invalid requests, builders for requests and
-//! for valid or invalid record batches, and a mock S3 server.
+//! for valid or invalid record batches, a mock S3 server, and a replay of scrapes through the alert rules.
 
+pub mod alerts;
 pub mod client;
 pub mod moto;
 pub mod raw_batch;

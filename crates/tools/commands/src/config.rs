@@ -6,8 +6,9 @@ mod effects;
 use std::collections::BTreeMap;
 use std::process::ExitCode;
 
+use ::config::UnreadKey;
 use clap::{Args, Subcommand};
-use client::admin::configs::{self, Change, KeyChange, Resource, ResourceKind};
+use client::admin::configs::{self, Change, Details, KeyChange, Resource, ResourceKind};
 use protocol::messages::describe_configs::DescribeConfigsResourceResult;
 use serde_json::{Value, json};
 
@@ -138,7 +139,22 @@ async fn describe(
 }
 
 async fn get(session: &Session, args: &GetArgs) -> Result<Outcome, Failure> {
-    let found = describe(session, &args.resource).await?;
+    let mut found = describe(session, &args.resource).await?;
+    let mut unset = effects::own_keys(args.resource.kind);
+    unset.retain(
+        |key| if args.keys.is_empty() { args.all } else { args.keys.iter().any(|wanted| wanted == key) },
+    );
+    unset.retain(|key| found.iter().all(|config| *config.name != **key));
+    if !unset.is_empty() {
+        let details = Details { synonyms: true, documentation: false };
+        for (_, own) in
+            configs::describe_keys(&session.cluster, std::slice::from_ref(&args.resource), &unset, details)
+                .await
+        {
+            found.extend(own?);
+        }
+        found.sort_by(|a, b| a.name.cmp(&b.name));
+    }
     let mut answer_failures = Vec::new();
     for key in &args.keys {
         if !found.iter().any(|config| config.name == **key) {
@@ -149,6 +165,17 @@ async fn get(session: &Session, args: &GetArgs) -> Result<Outcome, Failure> {
         true => args.all || source(config.config_source).1,
         false => args.keys.iter().any(|key| config.name == **key),
     };
+    // A file's value is read at startup, so only a change at run time can wait for a restart.
+    for config in found
+        .iter()
+        .filter(is_wanted)
+        .filter(|config| source(config.config_source).1 || !args.keys.is_empty())
+    {
+        let is_dynamic = !matches!(source(config.config_source).0, "file" | "default");
+        if let Some(caveat) = effects::caveat(args.resource.kind, &config.name, is_dynamic) {
+            print_stderr(&format!("warning: {} {caveat}", escape(&config.name)));
+        }
+    }
     let outcome = Outcome::table(COLUMNS, found.iter().filter(is_wanted).map(item).collect());
     Ok(answer_failures.into_iter().fold(outcome, Outcome::failed))
 }
@@ -158,6 +185,12 @@ fn missing_key(resource: &Resource, key: &str, found: &[DescribeConfigsResourceR
     if resource.name.is_empty() && ::config::keys::broker_key(key).is_some() {
         return Failure::new("INVALID_CONFIG", format!("{key} is not set for all brokers"))
             .with_hint("ottla config get broker:ID KEY shows the value that a broker uses");
+    }
+    if effects::own_keys(resource.kind).contains(&key) {
+        return Failure::new(
+            "INVALID_CONFIG",
+            format!("{key} is not set, and this cluster does not report its default"),
+        );
     }
     let mut failure = Failure::new("INVALID_CONFIG", format!("unknown key {key}"));
     if let Some(near) = ::config::nearest(key, found.iter().map(|config| &*config.name)) {
@@ -214,7 +247,10 @@ async fn alter(
     known.warn_of_misspellings(&keys);
     let mut outcome = Outcome::default();
     for (key, _, value) in changes {
-        if let Some(caveat) = effects::caveat(resource.kind, &key) {
+        let unread = UnreadKey::of(&key).filter(|_| resource.kind == ResourceKind::Broker && value.is_some());
+        // A misspelling has its warning already.
+        let unread = unread.filter(|_| !known.is_misspelling(&key)).map(|reason| reason.to_string());
+        if let Some(caveat) = unread.as_deref().or_else(|| effects::caveat(resource.kind, &key, true)) {
             print_stderr(&format!("warning: {} {caveat}", escape(&key)));
         }
         let is_secret = ["password", "jaas.config", "secret", "keystore.key", "bearer.token"]

@@ -164,9 +164,12 @@ async fn list(session: &Session, args: &ListArgs) -> Result<Outcome, Failure> {
     };
     let all =
         topics.iter().flat_map(|topic| topic.partitions.iter().map(move |partition| (topic, partition)));
-    let is_unhealthy = |p: &client::Partition| p.leader.is_none() || p.isr.len() < p.replicas.len();
-    let items =
-        all.filter(|(_, partition)| !args.unhealthy || is_unhealthy(partition)).map(|(topic, partition)| {
+    let added =
+        health::AddedReplicas::of_topics(&session.cluster, if args.unhealthy { &topics } else { &[] }).await;
+    let is_unhealthy =
+        |topic: &str, p: &client::Partition| p.leader.is_none() || added.is_under_replicated(topic, p);
+    let items = all.filter(|(topic, partition)| !args.unhealthy || is_unhealthy(&topic.name, partition)).map(
+        |(topic, partition)| {
             json!({
                 "partition": format!("{}-{}", topic.name, partition.index),
                 "leader": partition.leader.map(|id| id.0),
@@ -174,7 +177,8 @@ async fn list(session: &Session, args: &ListArgs) -> Result<Outcome, Failure> {
                 "isr": numbers(&partition.isr),
                 "offline": numbers(&partition.offline),
             })
-        });
+        },
+    );
     let outcome = Outcome::table(COLUMNS, items.collect());
     Ok(missing.into_iter().fold(outcome, Outcome::failed))
 }

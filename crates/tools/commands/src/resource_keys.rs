@@ -59,6 +59,10 @@ impl KnownKeys {
         failure
     }
 
+    pub(crate) fn is_misspelling(&self, key: &str) -> bool {
+        misspelling_of(key, self.0.iter().copied()).is_some()
+    }
+
     /// Warns of accepted keys that seem misspelled. Brokers store any key, and removing one that is not set succeeds.
     pub(crate) fn warn_of_misspellings(&self, keys: &[&str]) {
         for key in keys {

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, HashMap};
 
 use client::{Cluster, Metadata, Topics};
+use health::AddedReplicas;
 use model::{BrokerId, Uuid};
 
 use crate::answer::{Failure, refused};
@@ -64,6 +65,11 @@ impl Topology {
         topology
     }
 
+    pub(crate) async fn added_replicas(&self, user: &User) -> AddedReplicas {
+        let mut partitions = self.topics.values().flat_map(|topic| topic.partitions.values());
+        AddedReplicas::of(&user.cluster, partitions.any(|it| it.isr.len() < it.replicas.len())).await
+    }
+
     /// The topic of an answer, which names it or has its id, by the version.
     pub(crate) fn name<'a>(&'a self, name: &'a str, id: Uuid) -> Option<&'a str> {
         if name.is_empty() { self.names.get(&id).map(String::as_str) } else { Some(name) }
@@ -82,9 +88,5 @@ impl Partition {
     fn of(known: client::Partition) -> Self {
         let ids = |brokers: Vec<BrokerId>| brokers.into_iter().map(|broker| broker.0).collect();
         Self { leader: known.leader, replicas: ids(known.replicas), isr: ids(known.isr) }
-    }
-
-    pub(crate) fn is_under_replicated(&self) -> bool {
-        self.isr.len() < self.replicas.len()
     }
 }

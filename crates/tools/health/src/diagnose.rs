@@ -27,7 +27,6 @@ use crate::evidence::Brokers;
 use crate::snapshot::Snapshot;
 use crate::{Finding, checks};
 use facts::Facts;
-pub(crate) use resources::CERTIFICATE_WARNING_S;
 
 /// Findings of one check and severity beyond this number are only counted.
 const FINDINGS_MAX: usize = 30;

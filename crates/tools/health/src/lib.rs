@@ -16,6 +16,7 @@
 mod diagnose;
 pub mod evidence;
 mod inspect;
+mod moves;
 mod naming;
 mod rules;
 mod snapshot;
@@ -23,6 +24,7 @@ mod snapshot;
 pub use diagnose::{Diagnosis, diagnose, diagnose_groups};
 pub use findings::{Area, Check, Finding, NodeReport, Severity, VOTER_SILENCE_MAX_MS, alert_rules, checks};
 pub use inspect::inspect;
+pub use moves::AddedReplicas;
 pub use rules::{
     Problem, blocked_groups, by_cause, evaluate, leaderless, offline_partitions, under_replicated_partitions,
 };

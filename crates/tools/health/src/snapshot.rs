@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use client::admin::{balancing, partitions, quorum};
+use client::admin::{balancing, quorum};
 use client::{ClientError, Cluster, Metadata, Target, Topic, Topics, now_ms};
 use futures_util::future::{join_all, select_ok};
 use model::{BrokerId, ErrorCode};
@@ -15,6 +15,7 @@ use protocol::messages::describe_quorum::ResponsePartitionData;
 use protocol::tags;
 
 use crate::NodeReport;
+use crate::moves::AddedReplicas;
 
 const TOPIC_RESOURCE: i8 = 2;
 const TOPICS_PER_REQUEST: usize = 1000;
@@ -38,7 +39,7 @@ pub struct Snapshot {
     /// `min.insync.replicas` of at least the topics with an incomplete ISR.
     pub(crate) min_isr: BTreeMap<String, usize>,
     /// Replicas that a reassignment is adding, by topic and partition.
-    pub(crate) adding: BTreeMap<String, BTreeMap<i32, Vec<i32>>>,
+    pub(crate) adding: AddedReplicas,
     /// Nodes in maintenance, being decommissioned, or otherwise out of normal service.
     pub(crate) modes: Vec<NodeProgress>,
     /// When the snapshot was taken, in Unix milliseconds.
@@ -98,7 +99,11 @@ impl Snapshot {
                 let described =
                     within(timeout, Box::pin(describe_quorum(controllers, &snapshot.metadata))).await;
                 let is_needed = described.is_ok() && !degraded.is_empty();
-                let adding = if is_needed { within(timeout, adding(controllers)).await.ok() } else { None };
+                let adding = if is_needed {
+                    within(timeout, AddedReplicas::fetch(controllers)).await.ok()
+                } else {
+                    None
+                };
                 let report = match described {
                     Ok(_) => within(timeout, balancing::describe(controllers)).await,
                     Err(_) => Ok(None),
@@ -148,7 +153,7 @@ impl Snapshot {
             brokers: BTreeMap::new(),
             quorum: Quorum::Unknown,
             min_isr: BTreeMap::new(),
-            adding: BTreeMap::new(),
+            adding: AddedReplicas::default(),
             modes: Vec::new(),
             time_ms: 0,
         }
@@ -255,12 +260,4 @@ pub(crate) async fn min_isr(
         }
     }
     Ok(values)
-}
-
-async fn adding(cluster: &Cluster) -> Result<BTreeMap<String, BTreeMap<i32, Vec<i32>>>, ClientError> {
-    let topics = partitions::reassignments(cluster).await?.into_iter().map(|topic| {
-        let partitions = topic.partitions.into_iter().map(|p| (p.partition_index, p.adding_replicas));
-        (topic.name.to_string(), partitions.collect())
-    });
-    Ok(topics.collect())
 }

@@ -151,7 +151,7 @@ groups:
           summary: "Mirror {{ $labels.mirror }} of cluster {{ $labels.kafka_cluster }} has {{ $value }} problems"
           action: "Remove the cause, or exclude what it concerns with `ottla mirror set MIRROR`."
       - alert: KafkaTableFailing
-        expr: "max by (kafka_cluster, table) (ottla_table_state{state=~\"retrying|stopped|resuming\"}) > 0"
+        expr: "max by (kafka_cluster, table) (ottla_table_state{state=~\"retrying|stopped|resuming\"} > 0 or ottla_table_overdue_seconds > 900)"
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -201,20 +201,34 @@ groups:
         annotations:
           summary: "{{ $labels.log_dir }} of {{ $labels.instance }} is almost full, or will be within a day"
           action: "Enlarge the volume, or limit large topics with `ottla config set topic:TOPIC retention.bytes=BYTES`, which deletes the oldest records of each larger partition."
+      - alert: KafkaRetentionOverdue
+        expr: "ottla_retention_overdue_seconds > 900"
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} keeps records that expired {{ $value | humanizeDuration }} ago"
+          action: "Remove the cause that `ottla doctor` gives, or search the broker's log for `retention`. The segments are then deleted."
       - alert: KafkaLogsNotCompacted
-        expr: "sum by (instance) (kafka_log_logcleanermanager_uncleanable_partitions_count) > 0"
-        for: 15m
+        expr: "ottla_compaction_overdue_seconds > 900"
+        for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} logs of {{ $labels.instance }} cannot be compacted and keep growing"
-          action: "Search the broker's log for `not compacted`, remove the cause, and restart the broker."
+          summary: "A log of {{ $labels.instance }} has waited {{ $value | humanizeDuration }} for compaction, and keeps growing"
+          action: "Remove the cause that `ottla doctor` gives. If the broker's log says `not be compacted until`, also restart the broker."
+      - alert: KafkaErasureOverdue
+        expr: "ottla_erasure_overdue_seconds > 900"
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} keeps values {{ $value | humanizeDuration }} beyond max.compaction.lag.ms"
+          action: "Remove the cause that `ottla doctor` gives. If the cleaner is too slow, raise log.cleaner.threads or log.cleaner.io.max.bytes.per.second."
       - alert: KafkaRemoteWritesFail
-        expr: "increase(kafka_server_brokertopicmetrics_remotecopyerrors_total[10m]) + increase(kafka_server_brokertopicmetrics_remotedeleteerrors_total[10m]) > 0"
-        for: 15m
+        expr: "ottla_remote_upload_overdue_seconds > 900 or ottla_remote_deletion_overdue_seconds > 900"
+        for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} fails to upload or delete remote segments"
-          action: "Fix the cause that the broker's log gives, such as a missing permission on the bucket. The broker keeps retrying."
+          summary: "{{ $labels.instance }} is {{ $value | humanizeDuration }} late with an upload to remote storage, or a deletion there"
+          action: "Remove the cause that `ottla doctor` gives, such as a missing permission on the bucket or a low remote.log.manager.copy.max.bytes.per.second. The broker keeps retrying."
       - alert: KafkaUnknownRemoteObjects
         expr: "sum by (kafka_cluster) (ottla_remote_unknown_objects) > 0"
         for: 1h
@@ -260,11 +274,11 @@ groups:
           summary: "Cluster {{ $labels.kafka_cluster }} keeps refusing requests: {{ $labels.reason }}"
           action: "`ottla doctor` names the clients and the fix."
       - alert: KafkaTransactionOpen
-        expr: "kafka_server_transaction_coordinator_metrics_active_transaction_total_time_max > 900000"
-        for: 5m
+        expr: "kafka_server_replicamanager_partitionswithlatetransactionscount > 0"
+        for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "A transaction has been open for over 15 minutes and blocks read_committed consumers"
+          summary: "{{ $value }} partitions of {{ $labels.instance }} have a hanging transaction, which blocks read_committed consumers"
           action: "`ottla txn list` shows the open transactions, and `ottla doctor` whether one must be aborted."
       - alert: KafkaDeadLetterTopicMisconfigured
         expr: "max by (kafka_cluster, group) (ottla_share_group_dead_letter_topic_misconfigured) > 0"
@@ -293,7 +307,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The schema registry of cluster {{ $labels.kafka_cluster }} has skipped {{ $value }} malformed records"
-          action: "Read the records with `ottla consume _schemas`, and register any missing schema again. Grant Write on _schemas only to mirrors."
+          action: "Read the records with `ottla consume _schemas`, register any missing schema again, and write a tombstone for each remaining key. Grant Write on _schemas only to mirrors."
       - alert: KafkaLoginsFail
         expr: "rate(kafka_server_socket_server_metrics_failed_authentication_total[10m]) > 0.1"
         for: 10m
@@ -302,7 +316,7 @@ groups:
           summary: "Clients fail to authenticate on listener {{ $labels.listener }} of {{ $labels.instance }}"
           action: "`ottla client list` names each client and the reason."
       - alert: KafkaCertificateEnds
-        expr: "ottla_certificate_expiry_timestamp_seconds - time() < 30 * 24 * 3600"
+        expr: "ottla_certificate_expiry_timestamp_seconds - time() < 30 * 24 * 3600 unless ottla_certificate_expiry_timestamp_seconds - time() > (ottla_certificate_expiry_timestamp_seconds - ottla_certificate_start_timestamp_seconds) / 10"
         for: 1h
         labels: {severity: warning}
         annotations:

@@ -6,10 +6,10 @@
 use std::collections::HashSet;
 use std::ops::RangeInclusive;
 
-use config::keys::topic::OTTLA_IMPORT_SOURCE_TOPIC_ID;
+use config::keys::topic::{OTTLA_ERASE_LAST_TOMBSTONE, OTTLA_IMPORT_SOURCE_TOPIC_ID};
 use config::{
-    ConfigSource, DescribedConfig, describe_broker, describe_client_metrics, describe_default_broker,
-    describe_group, describe_topic,
+    ConfigKey, ConfigSource, DescribedConfig, describe_broker, describe_client_metrics,
+    describe_default_broker, describe_group, describe_topic, describe_unset, keys,
 };
 use indexmap::IndexMap;
 use logging::log_levels;
@@ -43,11 +43,22 @@ pub(super) fn handle(context: &RequestContext, request: DescribeConfigsRequest) 
         let mut all_keys = Repeats::default();
         entries.retain(|(_, entry)| requested_keys(entry).is_some() || all_keys.admit(()));
         let Some((_, resource)) = entries.first() else { continue };
-        let rows = budget.check().and_then(|()| describe(context, resource)).map(|configs| {
-            configs.into_iter().map(|config| row(&request, context.api_version, config)).collect::<Vec<_>>()
+        let rows = budget.check().and_then(|()| describe(context, resource)).map(|mut configs| {
+            let named = entries.iter().filter_map(|(_, entry)| requested_keys(entry)).flatten();
+            let listed = configs.len();
+            add_unset(context, resource, &named.map(|name| &**name).collect(), &mut configs);
+            (
+                configs
+                    .into_iter()
+                    .map(|config| row(&request, context.api_version, config))
+                    .collect::<Vec<_>>(),
+                listed,
+            )
         });
         for (index, entry) in entries {
-            let rows = rows.as_deref().map_err(ApiError::clone);
+            let is_named = requested_keys(entry).is_some();
+            let rows = rows.as_ref().map_err(ApiError::clone);
+            let rows = rows.map(|(rows, listed)| if is_named { &rows[..] } else { &rows[..*listed] });
             results.push((index, result(entry, rows.and_then(|rows| select(rows, entry, &mut budget)))));
         }
     }
@@ -59,6 +70,36 @@ pub(super) fn handle(context: &RequestContext, request: DescribeConfigsRequest) 
 /// Returns `None` for all keys. An empty list also asks for all, which Kafka's clients rely on.
 fn requested_keys(entry: &DescribeConfigsResource) -> Option<&[Str]> {
     entry.configuration_keys.as_deref().filter(|names| !names.is_empty())
+}
+
+/// Adds those of Ottla's own keys that are `named`, but not set. A request for all keys gets only Kafka's.
+fn add_unset(
+    context: &RequestContext,
+    resource: &DescribeConfigsResource,
+    named: &HashSet<&str>,
+    configs: &mut Vec<DescribedConfig>,
+) {
+    let (node, name) = (&context.node, &*resource.resource_name);
+    let find: fn(&str) -> Option<&'static ConfigKey> =
+        match ConfigResourceKind::from_id(resource.resource_type) {
+            Some(ConfigResourceKind::Topic) => keys::topic_key,
+            Some(ConfigResourceKind::Group) => keys::group_key,
+            Some(ConfigResourceKind::Broker) if !name.is_empty() => keys::broker_key,
+            _ => return,
+        };
+    let mut unset: Vec<_> = named.iter().filter_map(|name| find(name)).filter(|key| key.is_own()).collect();
+    unset.retain(|key| configs.iter().all(|config| config.name != key.name));
+    unset.sort_unstable_by_key(|key| key.name);
+    for key in unset {
+        let dynamic = node.image().dynamic_broker_configs(node.node_id);
+        let Some(mut config) = describe_unset(&node.config, &dynamic, key) else { continue };
+        // Its default depends on the cluster.
+        if key.name == OTTLA_ERASE_LAST_TOMBSTONE.name() {
+            config.value = Some(node.image().erases_last_tombstone_by_default().to_string());
+            config.synonyms.clear();
+        }
+        configs.push(config);
+    }
 }
 
 /// Copies the rows that `entry` asks for, if the budget covers them.

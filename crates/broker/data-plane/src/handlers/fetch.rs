@@ -46,6 +46,7 @@ use std::time::Duration;
 use model::{BrokerEpoch, BrokerId, ErrorCode, Offset, clamp};
 use network::compute::Lane;
 use network::connection::Reply;
+use network::counters::requests::RequestKind;
 use network::file_work;
 use network::response::Response;
 use node::clock;
@@ -81,6 +82,9 @@ const KEPT_PARTITIONS_MIN: usize = 8;
 
 pub(super) fn handle(mut context: Context, input: Decoder) -> protocol::wire::Result<Reply> {
     let request: FetchRequest = context.decode(input)?;
+    if replica(&request).is_some() {
+        context.request.stamp.kind = RequestKind::fetch_of_follower();
+    }
     if request.replica_id == SERVICE_REPLICA_ID && context.may_on_cluster(acl::Operation::ClusterAction) {
         context.request.usage = None;
     }

@@ -7,18 +7,17 @@ metrics! {
 
     /// 1 on the active controller, 0 elsewhere.
     ACTIVE_CONTROLLER = Gauge "kafka_controller_kafkacontroller_activecontrollercount" [];
-    /// Partitions without a leader. Reported by the active controller; 0 elsewhere.
+    /// Partitions without a leader. Reported only by the active controller.
     OFFLINE_PARTITIONS = Gauge "kafka_controller_kafkacontroller_offlinepartitionscount" [];
-    /// Partitions that are not led by their preferred replica. Reported by the active controller; 0
-    /// elsewhere.
+    /// Partitions that are not led by their preferred replica. Reported only by the active controller.
     PREFERRED_IMBALANCE = Gauge "kafka_controller_kafkacontroller_preferredreplicaimbalancecount" [];
-    /// Topics in the cluster.
+    /// Topics in the cluster. Reported only by the active controller.
     GLOBAL_TOPICS = Gauge "kafka_controller_kafkacontroller_globaltopiccount" [];
-    /// Partitions in the cluster.
+    /// Partitions in the cluster. Reported only by the active controller.
     GLOBAL_PARTITIONS = Gauge "kafka_controller_kafkacontroller_globalpartitioncount" [];
-    /// Brokers that are registered and not fenced.
+    /// Brokers that are registered and not fenced. Reported only by the active controller.
     ACTIVE_BROKERS = Gauge "kafka_controller_kafkacontroller_activebrokercount" [];
-    /// Brokers that are registered and fenced.
+    /// Brokers that are registered and fenced. Reported only by the active controller.
     FENCED_BROKERS = Gauge "kafka_controller_kafkacontroller_fencedbrokercount" [];
     /// Partition leader elections performed by this node as the active controller.
     LEADER_ELECTIONS = Counter "ottla_leader_elections_total" [];

@@ -5,17 +5,17 @@ use super::{Kind, Metric, metrics};
 metrics! {
     GROUPS_AND_TRANSACTIONS from super::cluster::CLUSTER.len() + super::cluster::FIRST;
 
-    /// Groups that this broker coordinates.
+    /// Classic groups that this broker coordinates.
     GROUPS = Gauge "kafka_coordinator_group_groupmetadatamanager_numgroups" [];
-    /// Groups in the Stable state.
+    /// Classic groups in the Stable state.
     GROUPS_STABLE = Gauge "kafka_coordinator_group_groupmetadatamanager_numgroupsstable" [];
-    /// Groups that are waiting for members to join.
+    /// Classic groups that are waiting for members to join.
     GROUPS_PREPARING = Gauge "kafka_coordinator_group_groupmetadatamanager_numgroupspreparingrebalance" [];
-    /// Groups that are waiting for their leader's assignment.
+    /// Classic groups that are waiting for their leader's assignment.
     GROUPS_COMPLETING = Gauge "kafka_coordinator_group_groupmetadatamanager_numgroupscompletingrebalance" [];
-    /// Groups without members.
+    /// Classic groups without members.
     GROUPS_EMPTY = Gauge "kafka_coordinator_group_groupmetadatamanager_numgroupsempty" [];
-    /// Groups that are being removed.
+    /// Classic groups that are being removed.
     GROUPS_DEAD = Gauge "kafka_coordinator_group_groupmetadatamanager_numgroupsdead" [];
     /// Committed offsets.
     GROUP_OFFSETS = Gauge "kafka_coordinator_group_groupmetadatamanager_numoffsets" [];

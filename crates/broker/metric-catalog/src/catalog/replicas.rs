@@ -23,7 +23,7 @@ metrics! {
     OFFLINE_REPLICAS = Gauge "kafka_server_replicamanager_offlinereplicacount" [];
     /// Partitions that this broker leads and that are being moved to other brokers.
     REASSIGNING = Gauge "kafka_server_replicamanager_reassigningpartitions" [];
-    /// Times that a replica left the ISR of a partition led by this broker.
+    /// Times that this broker removed a lagging replica from an ISR. As in Kafka, a fenced broker is removed by the controller, and does not count.
     ISR_SHRINKS = Counter "kafka_server_replicamanager_isrshrinks_total" [];
     /// Times that a replica joined the ISR of a partition led by this broker.
     ISR_EXPANDS = Counter "kafka_server_replicamanager_isrexpands_total" [];
@@ -51,7 +51,7 @@ metrics! {
     TOPIC_SIZE = Gauge "ottla_topic_log_size_bytes" ["topic"];
     /// Bytes of all of this broker's replicas.
     BROKER_SIZE = Gauge "ottla_broker_log_size_bytes" ["broker"];
-    /// Log segments of the replicas that this broker has used since it started.
+    /// Log segments of this broker's replicas. Absent while one of them is unused since startup.
     LOG_SEGMENTS = Gauge "kafka_log_log_numlogsegments" ["topic"];
     /// Log segments expired by retention: `time` for retention.ms, `size` for retention.bytes.
     SEGMENTS_EXPIRED = Counter "ottla_log_segments_expired_total" ["reason"];
@@ -112,6 +112,12 @@ metrics! {
     UNCLEANABLE_PARTITIONS = Gauge "kafka_log_logcleanermanager_uncleanable_partitions_count" ["logDirectory"];
     /// Uncompacted bytes in logs whose compaction failed.
     UNCLEANABLE_BYTES = Gauge "kafka_log_logcleanermanager_uncleanable_bytes" ["logDirectory"];
+    /// Age of the oldest overdue deletion by retention.ms or retention.bytes, or 0.
+    RETENTION_OVERDUE = Gauge "ottla_retention_overdue_seconds" [];
+    /// Age of the oldest overdue compaction, or 0.
+    COMPACTION_OVERDUE = Gauge "ottla_compaction_overdue_seconds" [];
+    /// Age of the oldest overdue removal of values or tombstones that max.compaction.lag.ms promises, or 0.
+    ERASURE_OVERDUE = Gauge "ottla_erasure_overdue_seconds" [];
     /// Key map utilization in the last compaction, in percent. Maximum over all cleaner threads.
     CLEANER_BUFFER = Gauge "kafka_log_logcleaner_max_buffer_utilization_percent" [];
     /// Bytes written as a percentage of bytes read in the last compaction. Maximum over all cleaner threads.

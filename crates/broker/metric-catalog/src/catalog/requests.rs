@@ -71,6 +71,8 @@ metrics! {
     LOGINS_FAILED = Counter "kafka_server_socket_server_metrics_failed_authentication_total" ["listener"];
     /// Expiry time of the listener's certificate, in seconds since the Unix epoch.
     CERTIFICATE_ENDS = Gauge "ottla_certificate_expiry_timestamp_seconds" ["listener"];
+    /// Start of the validity of the listener's certificate, in seconds since the Unix epoch.
+    CERTIFICATE_BEGINS = Gauge "ottla_certificate_start_timestamp_seconds" ["listener"];
     /// Refused batches, failed authentications and other troubles of clients. `ottla client list` names the clients.
     CLIENT_TROUBLES = Counter "ottla_client_troubles_total" ["reason"];
     /// Bytes of requests that were read.

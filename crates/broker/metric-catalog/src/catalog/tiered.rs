@@ -25,6 +25,12 @@ metrics! {
     REMOTE_COPY_LAG_BYTES = Gauge "kafka_server_brokertopicmetrics_remotecopylagbytes" [];
     /// Closed segments that this broker leads and that are not in remote storage yet.
     REMOTE_COPY_LAG_SEGMENTS = Gauge "kafka_server_brokertopicmetrics_remotecopylagsegments" [];
+    /// Bytes in remote storage of the partitions that this broker leads. Absent until it has read their metadata.
+    REMOTE_LOG_SIZE = Gauge "kafka_server_brokertopicmetrics_remotelogsizebytes" ["topic"];
+    /// Age of the oldest overdue upload, or 0.
+    UPLOAD_OVERDUE = Gauge "ottla_remote_upload_overdue_seconds" [];
+    /// Age of the oldest overdue deletion from remote storage, or 0.
+    REMOTE_DELETION_OVERDUE = Gauge "ottla_remote_deletion_overdue_seconds" [];
     /// Partitions that this broker leads and whose last attempt to upload or expire segments failed.
     REMOTE_FAILING_PARTITIONS = Gauge "ottla_remote_failing_partitions" [];
     /// Objects in remote storage whose segment or topic the cluster does not know, as of this broker's last daily scan. Sum it over

@@ -9,7 +9,7 @@ metrics! {
     BROKER_STATE = Gauge "kafka_server_kafkaserver_brokerstate" [];
     /// Always 1. The label is the Ottla version.
     BUILD_INFO = Gauge "ottla_build_info" ["version"];
-    /// Records that were appended.
+    /// Records that were appended, including transaction markers and those of the internal topics.
     MESSAGES_IN = Counter "kafka_server_brokertopicmetrics_messagesin_total" ["topic"];
     /// Bytes of appended record batches, as received from producers (compressed or not).
     BYTES_IN = Counter "kafka_server_brokertopicmetrics_bytesin_total" ["topic"];
@@ -19,11 +19,11 @@ metrics! {
     BYTES_REJECTED = Counter "kafka_server_brokertopicmetrics_bytesrejected_total" ["topic"];
     /// Partitions in produce requests.
     PRODUCE_REQUESTS = Counter "kafka_server_brokertopicmetrics_totalproducerequests_total" ["topic"];
-    /// Partitions in fetch requests.
+    /// Partitions that were read for consumers and followers.
     FETCH_REQUESTS = Counter "kafka_server_brokertopicmetrics_totalfetchrequests_total" ["topic"];
-    /// Partitions in produce requests that returned an error.
+    /// Partitions in produce requests that returned an error, other than for a wrong broker, size or checksum.
     FAILED_PRODUCE_REQUESTS = Counter "kafka_server_brokertopicmetrics_failedproducerequests_total" ["topic"];
-    /// Partitions in fetch requests that returned an error.
+    /// Partitions in fetch requests that returned an error, other than for a wrong broker, epoch or offset.
     FAILED_FETCH_REQUESTS = Counter "kafka_server_brokertopicmetrics_failedfetchrequests_total" ["topic"];
     /// Bytes of batches that this broker received as a follower.
     REPLICATION_BYTES_IN = Counter "kafka_server_brokertopicmetrics_replicationbytesin_total" [];

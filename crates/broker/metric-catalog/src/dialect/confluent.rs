@@ -41,9 +41,7 @@ const EXTRA_ALIASES: &[Row] = &[
     row("kafka_tier_tasks_archive_tierarchiver_retriespersec", catalog::REMOTE_COPY_ERRORS, &[]).or_zero(),
     row("kafka_tier_tasks_archive_tierarchiver_totallag", catalog::REMOTE_COPY_LAG_BYTES, &[]).or_zero(),
     row("kafka_tier_tasks_tiertasks_numpartitionsinerror", catalog::REMOTE_FAILING_PARTITIONS, &[]).or_zero(),
-    row("kafka_log_log_tiersize", catalog::TOPIC_SIZE, &["topic"])
-        .times(0.0)
-        .meaning("Always 0. For tiered storage, use the remote storage metrics on /metrics."),
+    row("kafka_log_log_tiersize", catalog::REMOTE_LOG_SIZE, &["topic"]),
 ];
 
 pub(super) const ZEROS: &[Zero] = &[

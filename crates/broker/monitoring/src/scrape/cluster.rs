@@ -30,9 +30,8 @@ pub(super) fn collect(node: &Node, memory: &mut ScrapeState, now: Monotonic, fam
     let is_active = node.controller.is_active();
     families.set(catalog::ACTIVE_CONTROLLER, &[], is_active);
     // Only the active controller reports cluster-wide values, so that sums over all nodes are correct.
-    let reported_image = if is_active { &image } else { &MetadataImage::default().into() };
-    collect_controller(reported_image, families);
     if is_active {
+        collect_controller(&image, families);
         collect_brokers(node, &image, families);
         collect_topics(node, &image, families);
     }
@@ -50,7 +49,7 @@ fn collect_topics(node: &Node, image: &MetadataImage, families: &mut Families) {
     let none = metadata::ConfigImage::default();
     for topic in image.topics() {
         families.set(catalog::TOPIC_PARTITIONS, &[&topic.name], topic.partitions.len());
-        let replicas = topic.partitions.first().map_or(0, |partition| partition.replicas.len());
+        let replicas = topic.partitions.first().map_or(0, |partition| partition.replication_factor());
         families.set(catalog::TOPIC_REPLICAS, &[&topic.name], replicas);
         let overrides = image.configs(&ConfigResource::topic(&*topic.name)).unwrap_or(&none);
         let config = TopicConfig::new(&node.config, &dynamic, overrides);
@@ -76,7 +75,13 @@ fn collect_quorum(node: &Node, memory: &mut ScrapeState, now: Monotonic, familie
     let silent_before = last_fetches().max().unwrap_or(0).saturating_sub(findings::VOTER_SILENCE_MAX_MS);
     let silent = last_fetches().filter(|last_fetch| *last_fetch < silent_before);
     families.set(catalog::UNAVAILABLE_VOTERS, &[], silent.count());
-    families.set(catalog::RAFT_STATE, &[if is_leader { "leader" } else { "follower" }], 1);
+    let role = match leader {
+        _ if is_leader => "leader",
+        None => "unattached",
+        Some(_) if controller.voters().iter().any(|voter| voter.id == node.node_id) => "follower",
+        Some(_) => "observer",
+    };
+    families.set(catalog::RAFT_STATE, &[role], 1);
     // Everything that this node has applied is committed.
     let applied = Offset(node.image().offset().0 + 1);
     let end = controller.log_end_offset().map_or(applied, |end| end.max(applied));
@@ -147,9 +152,7 @@ fn collect_snapshot(node: &Node, families: &mut Families) {
 fn collect_controller(image: &MetadataImage, families: &mut Families) {
     let partitions = || image.topics().flat_map(|topic| &topic.partitions);
     let offline = partitions().filter(|partition| partition.leader.is_none()).count();
-    let imbalanced = partitions().filter(|partition| {
-        partition.leader.is_some() && partition.replicas.first().copied() != partition.leader
-    });
+    let imbalanced = partitions().filter(|partition| partition.replicas.first().copied() != partition.leader);
     families.set(catalog::OFFLINE_PARTITIONS, &[], offline);
     families.set(catalog::PREFERRED_IMBALANCE, &[], imbalanced.count());
     families.set(catalog::GLOBAL_TOPICS, &[], image.topic_count());

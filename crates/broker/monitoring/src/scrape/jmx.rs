@@ -24,7 +24,7 @@ const TRAFFIC: [(&str, Value); 7] = [
     ("BytesOutPerSec", |traffic| traffic.bytes_out),
     ("MessagesInPerSec", |traffic| traffic.messages_in),
     ("TotalProduceRequestsPerSec", |traffic| traffic.produce_requests),
-    ("TotalFetchRequestsPerSec", |traffic| traffic.fetch_requests),
+    ("TotalFetchRequestsPerSec", |traffic| traffic.fetch_requests + traffic.replica_fetch_requests),
     ("ReplicationBytesInPerSec", |traffic| traffic.replication_bytes_in),
     ("ReplicationBytesOutPerSec", |traffic| traffic.replication_bytes_out),
 ];

@@ -119,6 +119,7 @@ fn collect_connections(node: &Node, memory: &mut ScrapeState, now: Monotonic, fa
     for tls in &*node.live.listener_tls.lock() {
         if let Some(certificate) = tls.certificate() {
             families.set(catalog::CERTIFICATE_ENDS, &[&*tls.config().listener], certificate.valid.end);
+            families.set(catalog::CERTIFICATE_BEGINS, &[&*tls.config().listener], certificate.valid.start);
         }
     }
 }

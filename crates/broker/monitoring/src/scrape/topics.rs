@@ -40,13 +40,16 @@ pub(super) fn collect(node: &Node, memory: &mut ScrapeState, now: Monotonic, fam
             let id = TopicPartition { topic: Arc::clone(&topic.name), partition: index };
             let known = memory.closed_sizes.get(&id).copied();
             let (size, is_closed) = size_bytes(&status.size, known, &node.log_manager);
-            collected.size_bytes += size;
+            collected.size_bytes += size.unwrap_or(0);
+            collected.has_closed |= is_closed;
             let number = index.to_string();
             let labels = [&*topic.name, &*number];
-            families.set(catalog::LOG_SIZE, &labels, size);
             families.set(catalog::LOG_START, &labels, status.log_start_offset.0);
             families.set(catalog::LOG_END, &labels, status.log_end_offset.0);
-            families.set(catalog::JMX_LOG, &["Size", &topic.name, &number], size);
+            if let Some(size) = size {
+                families.set(catalog::LOG_SIZE, &labels, size);
+                families.set(catalog::JMX_LOG, &["Size", &topic.name, &number], size);
+            }
             if partition.leader == Some(node.node_id) {
                 collected.current_offsets += status.high_watermark.0;
                 collected.oldest_offsets += status.log_start_offset.0;
@@ -54,13 +57,13 @@ pub(super) fn collect(node: &Node, memory: &mut ScrapeState, now: Monotonic, fam
                 collected.has_unknown_end |= !status.is_end_known;
                 collect_led(&labels, min_isr, partition, &status, families);
             }
-            if is_closed {
-                still_closed.insert(id, size);
-            }
+            still_closed.extend(size.filter(|_| is_closed).map(|size| (id, size)));
         }
         if collected.replicas > 0 {
             families.set(catalog::TOPIC_SIZE, &[&topic.name], collected.size_bytes);
-            families.set(catalog::LOG_SEGMENTS, &[&topic.name], collected.segments);
+            if !collected.has_closed {
+                families.set(catalog::LOG_SEGMENTS, &[&topic.name], collected.segments);
+            }
             sums.size_bytes += collected.size_bytes;
         }
         if collected.led > 0 && !collected.has_unknown_end {
@@ -120,6 +123,8 @@ struct TopicTotals {
     replicas: usize,
     led: usize,
     has_unknown_end: bool,
+    /// The segments of a closed log are not counted.
+    has_closed: bool,
     /// Sum over the partitions that this broker leads, like `oldest_offsets`.
     current_offsets: i64,
     oldest_offsets: i64,
@@ -129,13 +134,11 @@ fn status(node: &Node, topic: &TopicImage, index: i32) -> Option<PartitionStatus
     node.replicas.topic_by_id(topic.id)?.partition(index)?.status()
 }
 
-/// Returns a log's size, and whether the log is closed.
-fn size_bytes(size: &LogSize, known: Option<u64>, log_manager: &LogManager) -> (u64, bool) {
+/// Returns a log's size if that is known, and whether the log is closed.
+fn size_bytes(size: &LogSize, known: Option<u64>, log_manager: &LogManager) -> (Option<u64>, bool) {
     match size {
-        LogSize::Known(size) => (*size, false),
-        LogSize::OnDisk(closed) => {
-            (known.unwrap_or_else(|| log_manager.closed_size_bytes(closed).unwrap_or(0)), true)
-        }
+        LogSize::Known(size) => (Some(*size), false),
+        LogSize::OnDisk(closed) => (known.or_else(|| log_manager.closed_size_bytes(closed).ok()), true),
     }
 }
 
@@ -143,8 +146,6 @@ fn collect_traffic(node: &Node, memory: &mut ScrapeState, now: Monotonic, famili
     let (topics, deleted) = node.replicas.traffic();
     let mut sum = deleted;
     topics.iter().for_each(|(_, traffic)| sum.add_traffic(traffic));
-    sum.failed_produce_requests += node.metrics.unknown_partitions.produce.get();
-    sum.failed_fetch_requests += node.metrics.unknown_partitions.fetch.get();
     type Value = fn(&Traffic) -> u64;
     let traffic_metrics: [(&'static Metric, Value); 8] = [
         (catalog::MESSAGES_IN, |traffic| traffic.messages_in),
@@ -152,7 +153,7 @@ fn collect_traffic(node: &Node, memory: &mut ScrapeState, now: Monotonic, famili
         (catalog::BYTES_OUT, |traffic| traffic.bytes_out),
         (catalog::BYTES_REJECTED, |traffic| traffic.bytes_rejected),
         (catalog::PRODUCE_REQUESTS, |traffic| traffic.produce_requests),
-        (catalog::FETCH_REQUESTS, |traffic| traffic.fetch_requests),
+        (catalog::FETCH_REQUESTS, |traffic| traffic.fetch_requests + traffic.replica_fetch_requests),
         (catalog::FAILED_PRODUCE_REQUESTS, |traffic| traffic.failed_produce_requests),
         (catalog::FAILED_FETCH_REQUESTS, |traffic| traffic.failed_fetch_requests),
     ];

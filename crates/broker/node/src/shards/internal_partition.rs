@@ -40,6 +40,9 @@ impl PartitionWriter for InternalPartition {
             .partition
             .append_as_leader(&batch, true, now)
             .map_err(|error| WriteError(error.error_code()))?;
+        self.partition
+            .counters
+            .count_own_batch(clamp::unsigned(batch.header.records_count), batch.bytes.len());
         Ok(Offset(info.last_offset.0 + 1))
     }
 

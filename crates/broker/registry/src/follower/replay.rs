@@ -53,7 +53,6 @@ impl Replay {
         }
         let (mut state, from) = (State::clone(&self.state), self.position.next);
         let applied = file_work::begin(Task::restarted("registry-follower"), move || {
-            let known = state.malformed().len();
             let position = chunk.replay(from, &mut |entry| match entry {
                 Entry::Record { offset, timestamp_ms, key, value } => {
                     state.apply(offset.0, timestamp_ms, key, value);
@@ -61,7 +60,7 @@ impl Replay {
                 // Without a key, it counts as malformed.
                 Entry::Unreadable { base_offset } => state.apply(base_offset.0, -1, None, None),
             });
-            for record in state.malformed().iter().skip(known) {
+            for record in state.malformed().iter().filter(|record| record.offset >= from.0) {
                 tracing::warn!(
                     topic = SCHEMAS,
                     offset = record.offset,

@@ -8,6 +8,7 @@ use membership::registration::register;
 use model::{BrokerEpoch, BrokerId};
 use network::compute::ComputePool;
 use node::controller_channel::ControllerChannel;
+use node::duties::Duties;
 use node::end_offsets::EndOffsets;
 use node::response_memory::ResponseMemory;
 use node::{Node, Settings};
@@ -61,6 +62,7 @@ pub(super) async fn join(
         connections: components.connections,
         compute: ComputePool::new(cores()),
         metrics: components.metrics,
+        duties: Duties::default(),
         shutdown: components.shutdown,
         supervisor: Supervisor::current(),
     });

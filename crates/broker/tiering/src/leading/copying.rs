@@ -45,6 +45,8 @@ impl LeaderPass<'_> {
             };
             let Some(segment) = file_work::run(find).await? else { return Ok(()) };
             self.copy(segment).await?;
+            // A backlog can take hours, in which an earlier failure must not be reported.
+            self.tiering.lag_warning.lock().uploaded(&key_of(self.partition));
         }
     }
 
@@ -82,7 +84,7 @@ impl LeaderPass<'_> {
         match self.tiering.store.copy(&self.id, &copy, files).await {
             Ok(bytes) => counters.copy_bytes.add(bytes),
             Err(error) => {
-                counters.write_failed(&counters.copy_errors);
+                counters.copy_errors.add(1);
                 return Err(error.into());
             }
         }

@@ -116,7 +116,7 @@ config_keys! {
     /// Maximum number of members in a share group.
     GROUP_SHARE_MAX_SIZE = "group.share.max.size", int().default("200").between(1, 1000).medium();
     /// Assignors available to share groups.
-    GROUP_SHARE_ASSIGNORS = "group.share.assignors", list().default("simple").not_empty().medium();
+    GROUP_SHARE_ASSIGNORS = "group.share.assignors", list().default("simple").not_empty().medium().no_effect();
     /// Minimum time between assignments of a share group.
     GROUP_SHARE_ASSIGNMENT_INTERVAL_MS = "group.share.assignment.interval.ms",
         int().default("1000").at_least(0).cluster_wide().medium();
@@ -166,7 +166,7 @@ config_keys! {
     GROUP_STREAMS_MAX_ASSIGNMENT_INTERVAL_MS = "group.streams.max.assignment.interval.ms",
         int().default("15000").at_least(0).medium();
     /// Task assignors available to streams groups. The first is the default.
-    GROUP_STREAMS_ASSIGNORS = "group.streams.assignors", list().default("sticky").medium();
+    GROUP_STREAMS_ASSIGNORS = "group.streams.assignors", list().default("sticky").medium().no_effect();
     /// Client tags used to spread a task's standby replicas, for example across zones.
     GROUP_STREAMS_RACK_AWARE_ASSIGNMENT_TAGS = "group.streams.rack.aware.assignment.tags",
         list().default("").low();

@@ -92,9 +92,9 @@ config_keys! {
     /// Whether a dead letter contains the whole record, or only metadata about it.
     ERRORS_DEADLETTERQUEUE_COPY_RECORD_ENABLE = "errors.deadletterqueue.copy.record.enable",
         boolean().default("false").per_entity().medium();
-    /// Task assignor of the group. Unset: the first of group.streams.assignors.
+    /// Task assignor of the group. There is only the sticky one.
     STREAMS_ASSIGNOR_NAME = "streams.assignor.name",
-        string().per_entity().broker_key("group.streams.assignors").medium();
+        string().per_entity().broker_key("group.streams.assignors").medium().no_effect();
     /// Client tags used to spread a task's standby replicas, for example across zones.
     STREAMS_RACK_AWARE_ASSIGNMENT_TAGS = "streams.rack.aware.assignment.tags",
         list().default("").per_entity().broker_key("group.streams.rack.aware.assignment.tags").low();

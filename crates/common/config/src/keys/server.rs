@@ -52,9 +52,9 @@ config_keys! {
     /// Level used when this broker compresses with gzip; -1 is the codec's own default.
     COMPRESSION_GZIP_LEVEL = "compression.gzip.level",
         int().default("-1").between_or_minus_one(1, 9).cluster_wide().medium();
-    /// Level used when this broker compresses with lz4.
+    /// Level for lz4. The encoder has only one.
     COMPRESSION_LZ4_LEVEL = "compression.lz4.level",
-        int().default("9").between(1, 17).cluster_wide().medium();
+        int().default("9").between(1, 17).cluster_wide().medium().no_effect();
     /// Level used when this broker compresses with zstd.
     COMPRESSION_ZSTD_LEVEL = "compression.zstd.level",
         int().default("3").between(-131072, 22).cluster_wide().medium();

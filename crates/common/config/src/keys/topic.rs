@@ -88,9 +88,9 @@ config_keys! {
     COMPRESSION_GZIP_LEVEL = "compression.gzip.level",
         int().default("-1").between_or_minus_one(1, 9).per_entity().broker_key("compression.gzip.level")
             .medium();
-    /// Level used when the broker compresses with lz4.
+    /// Level for lz4. The encoder has only one.
     COMPRESSION_LZ4_LEVEL = "compression.lz4.level",
-        int().default("9").between(1, 17).per_entity().broker_key("compression.lz4.level").medium();
+        int().default("9").between(1, 17).per_entity().broker_key("compression.lz4.level").medium().no_effect();
     /// Level used when the broker compresses with zstd.
     COMPRESSION_ZSTD_LEVEL = "compression.zstd.level",
         int().default("3").between(-131072, 22).per_entity().broker_key("compression.zstd.level").medium();

@@ -117,6 +117,8 @@ impl Partition {
         // The end of a reassignment can raise the minimum ISR.
         self.update_leader_config(state);
         let Some(OpenPartition { role: Role::Leader(leader), .. }) = &mut state.open else { return };
+        // The metadata can arrive before the controller's response to a proposal.
+        let before = leader.isr().is_change_proposed().then(|| leader.isr().committed().len());
         let effects = leader.replicas_changed(
             self.host.node_id,
             &image.replicas,
@@ -124,6 +126,9 @@ impl Partition {
             image.partition_epoch,
             now,
         );
+        if let Some(before) = before {
+            self.counters.count_isr_change(before, leader.isr().committed().len());
+        }
         self.apply_effects(state, effects);
     }
 

@@ -203,8 +203,8 @@ impl Partition {
         if state.leader_epoch() != proposal.leader_epoch {
             return;
         }
-        let before = self.isr_len(&state.open);
         let Some(OpenPartition { role: Role::Leader(leader), .. }) = &mut state.open else { return };
+        let before = leader.isr().committed().len();
         if leader.isr().partition_epoch() != proposal.partition_epoch {
             return;
         }
@@ -218,14 +218,8 @@ impl Partition {
             IsrResponse::Refused => leader.isr_refused(),
             IsrResponse::Accepted { .. } | IsrResponse::Outdated => Effects::default(),
         };
-        let after = self.isr_len(&state.open);
-        self.counters.isr_shrinks.add(u64::from(after < before));
-        self.counters.isr_expands.add(u64::from(after > before));
+        self.counters.count_isr_change(before, leader.isr().committed().len());
         self.apply_effects(&mut state, effects);
-    }
-
-    fn isr_len(&self, open: &Option<OpenPartition>) -> usize {
-        open.as_ref().and_then(OpenPartition::leader).map_or(0, |leader| leader.isr().committed().len())
     }
 }
 

@@ -25,7 +25,9 @@ impl Partition {
             let info = log.append_marker(producer, marker, transaction_version, leader_epoch, now)?;
             Ok((info, batch.len() as u64))
         });
-        appended.map(|(info, _)| (info.leader_epoch, Offset(info.last_offset.0 + 1)))
+        let (info, _) = appended?;
+        self.counters.count_own_batch(1, batch.len());
+        Ok((info.leader_epoch, Offset(info.last_offset.0 + 1)))
     }
 
     /// Starts verifying a transactional batch before it is appended. If the coordinator must be asked,

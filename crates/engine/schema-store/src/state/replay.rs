@@ -1,5 +1,6 @@
 //! Applies the records of the topic, including those that Confluent, Karapace or Redpanda wrote.
 
+use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
 use std::sync::Arc;
 
 use super::{ContextState, Malformed, State};
@@ -16,13 +17,25 @@ use crate::version::{StoredSchema, Version};
 const MALFORMED_MAX: usize = 100;
 
 impl State {
-    /// Applies a record of the topic. A malformed one is counted and skipped. No schema is parsed.
+    /// Applies a record of the topic. A malformed one is counted and skipped, until a later record replaces it, as in compaction. No schema is parsed.
     pub fn apply(&mut self, offset: i64, timestamp_ms: i64, key: Option<&[u8]>, value: Option<&[u8]>) {
+        let key_hash = || key.map(|key| BuildHasherDefault::<DefaultHasher>::default().hash_one(key));
+        let replacement = if self.malformed.is_empty() { None } else { key_hash() };
+        if let Some(index) =
+            self.malformed.iter().position(|it| replacement.is_some() && it.key_hash == replacement)
+        {
+            Arc::make_mut(&mut self.malformed).remove(index);
+            self.malformed_count -= 1;
+        }
         let Err(error) = self.try_apply(offset, timestamp_ms, key.unwrap_or_default(), value) else { return };
         self.reserve_readable_id(key.unwrap_or_default(), value.unwrap_or_default());
         self.malformed_count += 1;
         if self.malformed.len() < MALFORMED_MAX {
-            Arc::make_mut(&mut self.malformed).push(Malformed { offset, reason: error.to_string() });
+            Arc::make_mut(&mut self.malformed).push(Malformed {
+                offset,
+                reason: error.to_string(),
+                key_hash: key_hash(),
+            });
         }
     }
 

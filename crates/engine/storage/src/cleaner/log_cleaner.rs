@@ -92,6 +92,7 @@ struct FailedLog {
     topic_id: Uuid,
     dir: PathBuf,
     dirty_bytes: u64,
+    error: String,
     /// `None` means no retry until the broker restarts.
     retry_at: Option<Monotonic>,
 }
@@ -122,6 +123,12 @@ impl LogCleaner {
             partitions: sum.partitions + 1,
             bytes: sum.bytes + aside.dirty_bytes,
         })
+    }
+
+    /// Returns the error of a log's last compaction, if that has failed.
+    #[must_use]
+    pub fn failure(&self, partition: &TopicPartition) -> Option<String> {
+        self.state.lock().failed_logs.get(partition).map(|failed| failed.error.clone())
     }
 
     /// Compacts the dirtiest log that is due, if any. This is slow and meant for a dedicated thread. Several
@@ -281,6 +288,7 @@ impl LogCleaner {
             topic_id: log.topic_id(),
             dir: log.dir().path().to_owned(),
             dirty_bytes: candidate.dirty_bytes,
+            error: error.to_string(),
             retry_at: (is_full || is_corrupt).then(|| now.plus_ms(RETRY_MS)),
         };
         self.state.lock().failed_logs.insert(log.partition().clone(), aside);

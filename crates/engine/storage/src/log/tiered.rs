@@ -439,7 +439,7 @@ impl Log {
 
 /// Returns whether a segment may be copied, given the age of its last record and the number of bytes after
 /// it.
-fn is_due(config: TieredConfig, age_ms: i64, newer_bytes: u64) -> bool {
+pub(super) fn is_due(config: TieredConfig, age_ms: i64, newer_bytes: u64) -> bool {
     let (lag_ms, lag_bytes) = (config.copy_lag_ms, config.copy_lag_bytes);
     if lag_ms == 0 || lag_bytes == 0 || lag_ms < 0 && lag_bytes < 0 {
         return true;

@@ -232,7 +232,9 @@ impl ClosedLogScan {
         let limit = u64::try_from(config.retention_bytes).ok();
         let is_too_much =
             limit.and_then(|limit| bytes.checked_sub(limit)).is_some_and(|excess| excess >= first_bytes);
-        config.cleanup_policy.delete && (is_old || is_too_much)
+        // Only an open log can tell how long such a timestamp has held retention up.
+        let is_future = config.retention_ms >= 0 && largest_timestamp > now;
+        config.cleanup_policy.delete && (is_old || is_future || is_too_much)
     }
 }
 

@@ -2,6 +2,7 @@
 
 use clap::Args;
 use client::{Topic, Topics};
+use health::AddedReplicas;
 use regex::Regex;
 use serde_json::{Value, json};
 
@@ -44,7 +45,8 @@ pub(super) async fn run(session: &Session, args: &ListArgs) -> Result<Outcome, F
         (args.internal || !topic.is_internal)
             && args.pattern.as_ref().is_none_or(|pattern| pattern.is_match(&topic.name))
     });
-    let mut items: Vec<Value> = topics.iter().map(item).collect();
+    let added = AddedReplicas::of_topics(&session.cluster, &topics).await;
+    let mut items: Vec<Value> = topics.iter().map(|topic| item(topic, &added)).collect();
     if args.no_sizes || session.common.output == Output::Name {
         return Ok(Outcome::table(&COLUMNS[..METADATA_COLUMNS], items));
     }
@@ -55,13 +57,13 @@ pub(super) async fn run(session: &Session, args: &ListArgs) -> Result<Outcome, F
     Ok(Outcome::table(COLUMNS, items))
 }
 
-fn item(topic: &Topic) -> Value {
+fn item(topic: &Topic, added: &AddedReplicas) -> Value {
     let partitions = &topic.partitions;
     json!({
         "topic": &*topic.name,
         "partitions": partitions.len(),
         "replicas": partitions.iter().map(|partition| partition.replicas.len()).max(),
-        "under_replicated": partitions.iter().filter(|p| p.isr.len() < p.replicas.len()).count(),
+        "under_replicated": partitions.iter().filter(|p| added.is_under_replicated(&topic.name, p)).count(),
         "without_leader": partitions.iter().filter(|p| p.leader.is_none()).count(),
         "id": topic.id.to_string(),
         "internal": topic.is_internal,

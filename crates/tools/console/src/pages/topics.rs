@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
+use health::AddedReplicas;
 use model::BrokerId;
 use serde_json::{Value, json};
 
@@ -39,8 +40,9 @@ pub(crate) async fn page(user: &Arc<User>) -> Result<Page, Failure> {
     let ends = find(user, &topology, keys, LATEST, &mut missing).await;
     let policies = cleanup_policies(user, &topology, &mut missing).await;
     let (bytes, sizes) = (bytes_by_topic(&dirs), sizes(&dirs));
+    let added = topology.added_replicas(user).await;
     let row = |(name, topic): (&String, &Topic)| {
-        let mut shown = summary(topic);
+        let mut shown = summary(name, topic, &added);
         shown["name"] = name.as_str().into();
         shown["bytes"] = bytes.get(&**name).copied().into();
         shown["leader_bytes"] = leader_bytes(name, topic, &sizes).into();
@@ -77,7 +79,7 @@ pub(crate) async fn topic(user: &User, name: &str) -> Result<Page, Failure> {
             "bytes": bytes,
         })
     };
-    let mut body = summary(&topic);
+    let mut body = summary(name, &topic, &topology.added_replicas(user).await);
     body["name"] = name.into();
     body["id"] = topic.id.to_string().into();
     body["records"] = records(name, &topic, &starts, &ends).into();
@@ -141,14 +143,18 @@ pub(crate) async fn topic_configs(user: &User, name: &str) -> Result<Page, Failu
     Ok(Page::new(json!({ "name": name, "configs": configs }), command, Missing::default()))
 }
 
-fn summary(topic: &Topic) -> Value {
+fn summary(name: &str, topic: &Topic, added: &AddedReplicas) -> Value {
+    let under_replicated = topic
+        .partitions
+        .iter()
+        .filter(|(index, it)| it.isr.len() < added.replication_factor(name, **index, it.replicas.len()));
     let partitions = || topic.partitions.values();
     json!({
         "is_internal": topic.is_internal,
         "partitions": topic.partitions.len(),
         "replicas": partitions().map(|partition| partition.replicas.len()).min(),
         "offline": partitions().filter(|partition| partition.leader.is_none()).count(),
-        "under_replicated": partitions().filter(|partition| partition.is_under_replicated()).count(),
+        "under_replicated": under_replicated.count(),
     })
 }
 

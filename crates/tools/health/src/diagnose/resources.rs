@@ -17,7 +17,6 @@ const CONNECTIONS_MAX: u64 = 1_000;
 const NEW_PRODUCERS_MAX: u64 = 10;
 const SLOW_FLUSH_US: u64 = 50_000;
 const SLOW_FACTOR: u64 = 10;
-pub(crate) const CERTIFICATE_WARNING_S: i64 = 30 * 86_400;
 
 pub(super) fn evaluate(facts: &Facts) -> Vec<Finding> {
     let mut findings = Vec::new();
@@ -32,9 +31,11 @@ pub(super) fn evaluate(facts: &Facts) -> Vec<Finding> {
         findings.extend(
             resources.filling_dirs.iter().map(|(dir, seconds)| filling_disk(facts, *id, dir, *seconds)),
         );
-        for (listener, end_s) in
-            resources.certificates.iter().filter(|(_, end_s)| end_s - facts.time_s < CERTIFICATE_WARNING_S)
-        {
+        for (index, (listener, end_s)) in resources.certificates.iter().enumerate() {
+            let start_s = resources.certificate_starts.get(index).copied().unwrap_or(0);
+            if !findings::expires_soon(&(start_s..*end_s), facts.time_s) {
+                continue;
+            }
             let message = format!(
                 "The certificate of broker {id} {}, on listener {listener}",
                 expiry(end_s - facts.time_s)

@@ -8,7 +8,7 @@ use futures_util::future::join_all;
 
 use crate::Finding;
 use crate::checks;
-use crate::diagnose::{CERTIFICATE_WARNING_S, Diagnosis};
+use crate::diagnose::Diagnosis;
 use crate::snapshot::{Snapshot, within};
 
 pub(super) async fn inspect(
@@ -41,7 +41,7 @@ async fn certificate(options: &ClientOptions, broker: &Broker) -> Option<Finding
     let left_s = certificate.valid.end - now_ms() / 1_000;
     let (id, left) = (broker.id, span(left_s.max(0).unsigned_abs()));
     let message = format!("The certificate of broker {id} expires in {left}");
-    (left_s < CERTIFICATE_WARNING_S)
+    findings::expires_soon(&certificate.valid, now_ms() / 1_000)
         .then(|| checks::CERTIFICATE_EXPIRING.finding(format!("broker {id}"), message))
 }
 

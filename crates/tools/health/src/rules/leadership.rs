@@ -10,7 +10,7 @@ const GAIN_MIN: usize = 10;
 
 /// Compares the placement with the result of `ottla partition balance`, which takes seconds in a large cluster.
 pub(crate) fn uneven_leadership(snapshot: &Snapshot) -> Option<Finding> {
-    if !(snapshot.modes.is_empty() && snapshot.fenced.is_empty() && snapshot.adding.is_empty()) {
+    if !(snapshot.modes.is_empty() && snapshot.fenced.is_empty() && snapshot.adding.0.is_empty()) {
         return None;
     }
     let brokers = snapshot.metadata.brokers.iter().map(|broker| {

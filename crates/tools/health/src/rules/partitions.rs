@@ -29,7 +29,7 @@ pub fn under_replicated_partitions(snapshot: &Snapshot) -> Vec<String> {
 }
 
 pub(super) fn is_under_replicated(snapshot: &Snapshot, topic: &Topic, partition: &Partition) -> bool {
-    partition.leader.is_some() && partition.isr.len() < replication_factor(snapshot, topic, partition)
+    partition.leader.is_some() && snapshot.adding.is_under_replicated(&topic.name, partition)
 }
 
 /// Returns whether the partition has a leader that refuses writes with `acks=all`.
@@ -135,8 +135,7 @@ pub(crate) fn topic_settings(snapshot: &Snapshot, min_isr: &BTreeMap<String, usi
 
 /// Returns the number of replicas, without those that a reassignment is still adding.
 fn replication_factor(snapshot: &Snapshot, topic: &Topic, partition: &Partition) -> usize {
-    let adding = snapshot.adding.get(&*topic.name).and_then(|topic| topic.get(&partition.index));
-    partition.replicas.len().saturating_sub(adding.map_or(0, Vec::len))
+    snapshot.adding.replication_factor(&topic.name, partition.index, partition.replicas.len())
 }
 
 fn names(snapshot: &Snapshot, matches: impl Fn(&Topic, &Partition) -> bool) -> Vec<String> {

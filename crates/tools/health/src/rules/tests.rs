@@ -87,7 +87,7 @@ fn min_isr_above_the_replication_factor_is_no_outage() {
 fn a_replica_that_is_being_added_is_not_missing() {
     let mut snapshot = cluster(&["a", "b", "b"], &[(&[1, 2, 3], &[1, 2])]);
     assert_eq!(failed_checks(&snapshot), [checks::UNDER_REPLICATED.name]);
-    snapshot.adding.insert("orders".to_owned(), BTreeMap::from([(0, vec![3])]));
+    snapshot.adding.0.insert("orders".to_owned(), BTreeMap::from([(0, vec![3])]));
     assert_eq!(evaluate(&snapshot), []);
 }
 

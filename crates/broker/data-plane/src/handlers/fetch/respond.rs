@@ -136,6 +136,7 @@ impl Fetch {
                     (&partition_result.partition, &partition_result.found)
                 {
                     let bytes = partition_result.bytes();
+                    partition.counters.replica_fetch_requests.add(1);
                     partition.counters.replication_bytes_out.add(bytes as u64);
                     if let Some(Throttled::Limited(rate)) = read.throttled {
                         self.context.node.replicas.host().throttles.leader.charge(rate, bytes);
@@ -150,10 +151,7 @@ impl Fetch {
         let latency = self.context.stamp.received.elapsed().saturating_sub(self.polled);
         self.context.node.metrics.fetch_latency.here().record(latency);
         for partition_result in self.round.results() {
-            let Some(partition) = &partition_result.partition else {
-                self.context.node.metrics.unknown_partitions.fetch.add(1);
-                continue;
-            };
+            let Some(partition) = &partition_result.partition else { continue };
             let counters = &partition.counters;
             counters.fetch_requests.add(1);
             counters.fetch_us.add_micros(latency);
@@ -162,7 +160,7 @@ impl Fetch {
                     counters.messages_out.add(read.offset_count);
                     counters.bytes_out.add(partition_result.bytes() as u64);
                 }
-                ReadOutcome::Failed { .. } => counters.failed_fetch_requests.add(1),
+                ReadOutcome::Failed { error, .. } => counters.count_failed_fetch(*error),
             }
         }
     }

@@ -40,12 +40,6 @@ impl Outcome {
     fn done(response: PartitionProduceResponse) -> Self {
         Self { forward: None, response, uncommitted: None }
     }
-
-    /// Counts and reports a batch that reached no partition.
-    fn without_partition(context: &Context, index: i32, error: ErrorCode) -> Self {
-        context.node.metrics.unknown_partitions.produce.add(1);
-        Self::done(failed(index, error))
-    }
 }
 
 /// Appends all acceptable batches. The response is final except for the pending partitions.
@@ -69,7 +63,7 @@ pub(super) async fn append_all(
         for (partition_position, data) in requested.partition_data.iter().enumerate() {
             let Outcome { forward, response, uncommitted } = match &appender {
                 Ok(appender) => appender.handle(data, &refusals.partitions, &mut progress).await,
-                Err(error) => Outcome::without_partition(context, data.index, **error),
+                Err(error) => Outcome::done(failed(data.index, **error)),
             };
             match forward {
                 Some(forward) => forwards.push(((responses.len(), partition_position), forward)),
@@ -136,7 +130,7 @@ impl<'a> Appender<'a> {
             return Outcome::done(not_verified(data.index, refusal));
         }
         let Some(partition) = self.topic.partition(data.index) else {
-            return Outcome::without_partition(self.context, data.index, ErrorCode::UnknownTopicOrPartition);
+            return Outcome::done(failed(data.index, ErrorCode::UnknownTopicOrPartition));
         };
         if self.is_read_only {
             partition.counters.produce_requests.add(1);
@@ -145,7 +139,7 @@ impl<'a> Appender<'a> {
                     Outcome { forward: Some(forward), ..Outcome::done(failed(data.index, ErrorCode::None)) }
                 }
                 Err(response) => {
-                    partition.counters.failed_produce_requests.add(1);
+                    partition.counters.count_failed_produce(ErrorCode::from_code(response.error_code));
                     Outcome::done(response)
                 }
             };
@@ -165,7 +159,7 @@ impl<'a> Appender<'a> {
                 Outcome::done(response)
             }
             Err(response) => {
-                partition.counters.failed_produce_requests.add(1);
+                partition.counters.count_failed_produce(ErrorCode::from_code(response.error_code));
                 self.note_refused(
                     &response,
                     if let Records::Bytes(bytes) = &data.records { bytes.len() } else { 0 },

@@ -48,7 +48,7 @@ impl Entry<'_> {
             error = ApiError::new(RETRY_IN_ORDER.0, RETRY_IN_ORDER.1);
         }
         self.record(error.code);
-        self.partition.counters.failed_produce_requests.add(1);
+        self.partition.counters.count_failed_produce(error.code);
         if let Some(entry) = self.topic.partition_responses.get_mut(self.position) {
             *entry = refused(entry.index, error);
         }

@@ -1,0 +1,66 @@
+//! Reports the retention, compaction and erasure that are due. It runs apart from that work, so it also notices when none is done.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use config::keys;
+use model::TopicPartition;
+use network::file_work;
+use node::duties::{Cause, Due, Duty};
+use node::{Node, clock};
+use storage::log::DueWork;
+use storage::log_manager::DueCleanup;
+use storage::retention_clock::RetentionClock;
+use supervisor::Task;
+use timebase::Now;
+
+use crate::log_cleaner::LogCleaning;
+use crate::retention::leads;
+
+/// Also the interval between scans of logs that are not open, whose settings may have changed.
+const INTERVAL: Duration = Duration::from_secs(60);
+/// The time that one compaction may take while other logs wait.
+const COMPACTION_TIME: Duration = Duration::from_hours(1);
+/// The same while a log waits for an erasure, which has a deadline.
+const ERASURE_TIME: Duration = Duration::from_mins(10);
+
+#[derive(Debug)]
+pub(crate) struct CleanupAudit {
+    pub(crate) node: Arc<Node>,
+    pub(crate) log_cleaning: Arc<LogCleaning>,
+}
+
+impl CleanupAudit {
+    /// Never returns.
+    pub(crate) async fn run(self: Arc<Self>) {
+        let mut retention_clock = RetentionClock::default();
+        loop {
+            let wall = retention_clock.now(clock::now(), clock::since_boot());
+            let this = Arc::clone(&self);
+            let audit = move || this.audit(Now { wall, monotonic: clock::monotonic() });
+            drop(file_work::begin(Task::restarted("cleanup-audit"), audit).await);
+            tokio::time::sleep(INTERVAL).await;
+        }
+    }
+
+    fn audit(&self, now: Now) {
+        let node = &self.node;
+        self.log_cleaning.open_dirty_logs();
+        let logs = node.log_manager.due_cleanup(&|id| leads(node, id), now.wall);
+        let update = |duty, patience, work: fn(&DueCleanup) -> Option<DueWork>| {
+            let due = |log: &DueCleanup| {
+                Some(Due::of_log(&log.partition, work(log)?, self.cause(duty, &log.partition)))
+            };
+            node.duties.update(duty, logs.iter().filter_map(due).collect(), patience, now);
+        };
+        let interval = node.config.get_duration(keys::LOG_RETENTION_CHECK_INTERVAL_MS);
+        let first_pass = node.config.get_duration(keys::LOG_INITIAL_TASK_DELAY_MS);
+        update(Duty::Retention, interval.max(first_pass).saturating_add(2 * INTERVAL), |log| log.retention);
+        update(Duty::Compaction, COMPACTION_TIME, |log| log.compaction);
+        update(Duty::Erasure, ERASURE_TIME, |log| log.erasure);
+    }
+
+    fn cause(&self, duty: Duty, partition: &TopicPartition) -> Cause {
+        if duty == Duty::Retention { Cause::Unknown } else { self.log_cleaning.cause_of_delay(partition) }
+    }
+}
