@@ -29,6 +29,7 @@ mod ledger;
 mod legacy;
 mod list_offsets;
 mod metadata;
+mod metrics;
 mod offsets;
 mod page;
 mod pair;

@@ -1,7 +1,7 @@
 //! Finds unused public items and dependencies, which the compiler does not report. It reads only the source text, so an
 //! item counts as used if its name appears anywhere else.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::path::Path;
 
 use regex::Regex;
@@ -55,4 +55,38 @@ fn every_dependency_is_used() {
     // Listed only for its features; see the manifest.
     unused.retain(|unused| unused != "tests: num-traits");
     assert!(unused.is_empty(), "remove these unused dependencies:\n{}", unused.join("\n"));
+}
+
+/// A key is read if its constant appears outside the declarations, the validation and the tests, or if it is the default or a bound of one that is.
+#[test]
+fn every_setting_is_read_or_declared_as_ignored() {
+    const NOT_READERS: [&str; 7] =
+        ["/keys/", "tests", "/testing/", "rules.rs", "validate", "/image", "ignored_security"];
+    let declaration = Regex::new(r#"(?ms)^ +([A-Z][A-Z0-9_]+) =\s+"([^"]+)",(.*?);$"#).unwrap();
+    let (mut declarations, mut readers) = (String::new(), String::new());
+    visit(&tests::dir().join("../crates"), &mut |path, text| {
+        let path = path.to_string_lossy();
+        let path = path.rsplit_once("/crates").unwrap().1;
+        let is_of_config = path.starts_with("/common/config/");
+        if is_of_config && path.contains("/keys/") {
+            declarations.push_str(text);
+        } else if !NOT_READERS[if is_of_config { 0..7 } else { 1..3 }].iter().any(|part| path.contains(part))
+        {
+            readers.push_str(text.split("#[cfg(test)]\nmod tests {").next().unwrap());
+        }
+    });
+    let words: HashSet<&str> = readers.split(|c: char| !c.is_ascii_alphanumeric() && c != '_').collect();
+    let keys: Vec<[&str; 3]> = declaration.captures_iter(&declarations).map(|it| it.extract().1).collect();
+    assert!(keys.len() > 400, "the declarations were not found");
+    let is_ignored = |builder: &str| builder.contains(".no_effect()") || builder.contains(".not_yet()");
+    let read: Vec<_> = keys
+        .iter()
+        .filter(|[constant, _, builder]| words.contains(constant) && !is_ignored(builder))
+        .collect();
+    let is_unread = |[constant, name, builder]: &&[&str; 3]| {
+        let quoted = format!("\"{name}\"");
+        !is_ignored(builder) && !read.iter().any(|it| it[0] == *constant || it[2].contains(&quoted))
+    };
+    let unread: Vec<_> = keys.iter().filter(is_unread).map(|it| it[1]).collect();
+    assert!(unread.is_empty(), "read these keys, or declare them with no_effect(): {unread:?}");
 }

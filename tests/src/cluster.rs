@@ -1,6 +1,6 @@
 //! A metadata quorum and brokers as child processes, each on free loopback ports and in its own directory.
 //!
-//! The nodes run Ottla, except that [`Cluster::start_subject`] runs Apache Kafka if `SUBJECT=kafka` is set.
+//! The nodes run Ottla, except with [`Cluster::start_apache`], and with [`Cluster::start_subject`] if `SUBJECT=kafka` is set.
 
 mod apache;
 mod maintenance;
@@ -72,6 +72,17 @@ impl Cluster {
     #[must_use]
     pub fn start(count: usize, overrides: &[&str]) -> Self {
         Self::start_as(&vec![COMBINED; count], overrides)
+    }
+
+    /// Like [`Self::start`], but runs Apache Kafka.
+    ///
+    /// # Panics
+    /// As [`Self::start`].
+    #[must_use]
+    pub fn start_apache(count: usize, overrides: &[&str]) -> Self {
+        let mut cluster = Self::prepared(&vec![COMBINED; count], overrides);
+        cluster.is_apache = true;
+        cluster.started()
     }
 
     /// Starts separate brokers and controllers. The brokers get the lower IDs.

@@ -129,7 +129,9 @@ fn uploads_continue_while_the_store_refuses_a_deletion() {
         let samples = Samples::parse(&get(setting.broker.metrics_address().unwrap(), "/metrics").body);
         samples.value("kafka_server_brokertopicmetrics_remotedeleteerrors_total", &[]) >= 2.0
     });
-    assert!(setting.stdout_of(&["doctor"]).contains("failed to upload or delete a remote segment"));
+    until("the doctor reports it", || {
+        setting.stdout_of(&["doctor"]).contains("due to delete a remote segment of")
+    });
     let samples = Samples::parse(&get(setting.broker.metrics_address().unwrap(), "/metrics/confluent").body);
     assert!(samples.value("kafka_tier_tasks_archive_tierarchiver_bytespersec", &[]) > 0.0);
     assert!(samples.value("kafka_tier_tasks_tiertasks_numpartitionsinerror", &[]) > 0.0);

@@ -298,7 +298,8 @@ impl RequestCompletion {
                 let node = Arc::clone(node);
                 Reply::Deferred(Box::pin(async move { self.finish(&node, deferred.await) }))
             }
-            reply @ Reply::Nothing { .. } => {
+            // A fetch without a response is a follower's report, and reads nothing.
+            reply @ Reply::Nothing { .. } if !self.stamp.kind.is_fetch() => {
                 node.metrics.requests.answered(&self.stamp);
                 reply
             }
