@@ -18,6 +18,7 @@ mod mirror_cost;
 mod node;
 mod patterns;
 mod python;
+mod queue_settings;
 mod retention;
 mod rolling_upgrade;
 mod rust;

@@ -87,7 +87,7 @@ mod tiering {
 /// The `ottla` commands, the web console, and the replacements for Kafka's scripts.
 mod tools {
     mod commands;
-    mod console;
+    pub(crate) mod console;
     mod group_member;
     mod kafka_tools;
 }

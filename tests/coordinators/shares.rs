@@ -1,7 +1,9 @@
 //! Share groups driven by individual requests: record delivery and rejected requests.
 
 mod dead_letters;
+mod jobs;
 mod member;
+mod redrive;
 mod retries;
 mod tiered;
 

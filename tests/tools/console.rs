@@ -52,7 +52,7 @@ const PAGES: [&str; 15] = [
 ];
 const PAGES_OF_TOPIC: [&str; 6] = ["", "/messages", "/charts", "/groups", "/configs", "/manage"];
 
-fn start() -> (BrokerProcess, Console) {
+pub(crate) fn start() -> (BrokerProcess, Console) {
     let broker = BrokerProcess::start(&[ON]);
     let console = Console::at(broker.console_address().expect("a console"));
     (broker, console)

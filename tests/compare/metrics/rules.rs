@@ -66,10 +66,7 @@ const RULES: &[(&str, Rule)] = &[
     ("current_epoch|high_watermark|log_end_offset|last_applied_record_offset|idle_percent", Positive),
     (r"traffic [bc] .*(flushrateandtimems|time_since_last_run|max_clean_time|linux_disk)", Present),
     ("(?i)logflushstats|time_since_last_run|max_clean_time|linux_disk", Unrelated),
-    (
-        "_rate$|raftchannel|commit_latency|eventqueue|lastappliedrecordlagms|partition_load_time",
-        Unrelated,
-    ),
+    ("_rate$|raftchannel|commit_latency|eventqueue|lastappliedrecordlagms|partition_load_time", Unrelated),
 ];
 
 fn rule(stage: &str, (node, series): &(String, String)) -> Rule {

@@ -24,13 +24,12 @@ fn run(broker: &BrokerProcess, line: &str) -> String {
 
 #[test]
 fn the_documented_commands_produce_dead_letters() {
-    let section = include_str!("../../../docs/queues.md").split_once("## Dead letters").unwrap().1;
-    let section = section.replace("\\\n", "").replace("group:packers", &format!("group:{GROUP}"));
-    let mut blocks = section.split("```sh\n").skip(1).map(|block| block.split_once("```").unwrap().0);
-    let (setup, read) = (blocks.next().unwrap(), blocks.next().unwrap());
+    let page = include_str!("../../../docs/queues.md").replace("\\\n", "").replace("group:packers", &format!("group:{GROUP}"));
+    let first_block = |text: &'_ str| text.split_once("```sh\n").unwrap().1.split_once("```").unwrap().0.to_owned();
+    let (setup, read) = (first_block(&page), &first_block(page.split_once("## Dead letters").unwrap().1));
 
     let (broker, id) = broker(&[], &[], "abc");
-    for line in setup.lines() {
+    for line in setup.lines().filter(|line| line.contains("dlq.")) {
         run(&broker, line);
     }
     wait_for(&broker, MISCONFIGURED, 0.0);

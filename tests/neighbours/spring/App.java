@@ -21,7 +21,7 @@ import org.springframework.stereotype.Component;
 /** A Spring Boot application with the usual kinds of listeners. It prints CRASH to have the broker killed, and exits with 1 if a check fails. */
 @SpringBootApplication(proxyBeanMethods = false)
 public class App {
-    static final List<String> manual = list(), tries = list(), dead = list(), copied = list(), shared = list(), failed = list();
+    static final List<String> manual = list(), tries = list(), dead = list(), copied = list(), shared = list(), worked = list(), failed = list();
     static final Set<String> failedOnce = ConcurrentHashMap.newKeySet();
     static KafkaTemplate<Object, Object> inTransaction;
     static List<String> list() { return new CopyOnWriteArrayList<>(); }
@@ -83,6 +83,11 @@ public class App {
 
         @KafkaListener(topics = "queue", groupId = "queue", containerFactory = "queues")
         void queue(ConsumerRecord<String, String> record) { shared.add(record.value()); }
+
+        @KafkaListener(id = "jobs", topics = "jobs", groupId = "jobs", containerFactory = "queues", autoStartup = "false")
+        void job(ConsumerRecord<String, String> record) {
+            worked.add(System.currentTimeMillis() - record.timestamp() >= 3000 ? record.value() : "early");
+        }
     }
 
     static void check(String what, BooleanSupplier test) throws Exception {
@@ -110,6 +115,15 @@ public class App {
         for (String value : List.of("good1", "bad1", "good2", "bad2")) template.send("orders", value, value);
         check("retry topics and the dead-letter topic", () -> new TreeSet<>(dead).toString().equals("[bad1@orders-dlt, bad2@orders-dlt]") && tries.size() == 8);
         check("a share group", () -> get(template.send("queue", "job")) != null && shared.size() >= 5);
+        var settings = Map.of("share.auto.offset.reset", "earliest", "ottla.share.order", "key", "ottla.share.retry.delay.ms", "500",
+            "ottla.share.delivery.max.records", "2", "ottla.share.delivery.delay.ms", "3000", "ottla.share.record.max.age.ms", "3600000");
+        get(admin.incrementalAlterConfigs(Map.of(new org.apache.kafka.common.config.ConfigResource(org.apache.kafka.common.config.ConfigResource.Type.GROUP, "jobs"),
+            settings.entrySet().stream().map(it -> new org.apache.kafka.clients.admin.AlterConfigOp(
+                new org.apache.kafka.clients.admin.ConfigEntry(it.getKey(), it.getValue()), org.apache.kafka.clients.admin.AlterConfigOp.OpType.SET)).toList())).all());
+        get(template.send("jobs", null, System.currentTimeMillis() - 7_200_000, "k", "old"));
+        context.getBean(org.springframework.kafka.config.KafkaListenerEndpointRegistry.class).getListenerContainer("jobs").start();
+        for (int n = 0; n < 5; n++) template.send("jobs", "k", "" + n);
+        check("a share group with Ottla's settings", () -> worked.toString().equals("[0, 1, 2, 3, 4]"));
         for (int n = 0; n < 300; n++) template.send("from", "" + n, "" + n);
         check("transactions begin", () -> copied.size() >= 30);
         System.out.println("CRASH");

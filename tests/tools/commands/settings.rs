@@ -14,7 +14,8 @@ fn own_keys_have_a_value_before_they_are_set() {
     broker.connect().create_topic("orders", 1);
     let value = |line: &str| {
         let found = ottla(&broker, &format!("config get {line} -o json"));
-        let items: serde_json::Value = serde_json::from_str(&found.stdout).unwrap_or_else(|_| panic!("{found}"));
+        let items: serde_json::Value =
+            serde_json::from_str(&found.stdout).unwrap_or_else(|_| panic!("{found}"));
         format!("{} {}", items["items"][0]["value"], items["items"][0]["source"])
     };
     assert_eq!(value("group:g ottla.share.retry.delay.ms"), r#""0" "default""#);
@@ -29,7 +30,9 @@ fn own_keys_have_a_value_before_they_are_set() {
 fn the_doctor_lists_settings_that_are_not_in_effect() {
     let broker = BrokerProcess::start(&[]);
     ottla(&broker, "config set brokers num.recovery.threads.per.data.dir=3");
-    for (key, warning) in [("bogus.key", "not a key"), ("listener.name.PLAINTEXT.max.connections", "lower case")] {
+    for (key, warning) in
+        [("bogus.key", "not a key"), ("listener.name.PLAINTEXT.max.connections", "lower case")]
+    {
         let set = ottla(&broker, &format!("config set brokers {key}=100"));
         assert!(set.stderr.contains(warning), "{set}");
         wait::until(key, || ottla(&broker, "doctor").stdout.contains(key));
@@ -38,12 +41,15 @@ fn the_doctor_lists_settings_that_are_not_in_effect() {
     assert!(ottla(&broker, "doctor").stdout.contains(pending));
 
     let broker = broker.stop_and_restart();
-    wait::until("the doctor has the broker's findings", || ottla(&broker, "doctor").stdout.contains("bogus.key"));
+    wait::until("the doctor has the broker's findings", || {
+        ottla(&broker, "doctor").stdout.contains("bogus.key")
+    });
     assert!(!ottla(&broker, "doctor").stdout.contains(pending));
 }
 
 #[test]
 fn config_check_names_the_keys_without_effect() {
-    let checked = Tool::new(binary()).args(["config", "check", "--override", "compression.lz4.level=3"]).run();
+    let checked =
+        Tool::new(binary()).args(["config", "check", "--override", "compression.lz4.level=3"]).run();
     assert!(checked.stderr.contains("no effect in Ottla: compression.lz4.level"), "{checked}");
 }

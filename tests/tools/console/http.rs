@@ -11,7 +11,7 @@ use socket2::{Domain, Socket, Type};
 const TIMEOUT: Duration = Duration::from_secs(30);
 
 #[derive(Debug)]
-pub(super) struct Console {
+pub(crate) struct Console {
     address: SocketAddr,
     /// The session cookie of the signed-in user.
     pub(super) cookie: Option<String>,
@@ -46,14 +46,14 @@ impl Console {
     }
 
     /// The JSON of a page.
-    pub(super) fn get(&self, path: &str) -> Value {
+    pub(crate) fn get(&self, path: &str) -> Value {
         let answer = self.ask("GET", &format!("/api{path}"), &[], "");
         assert_eq!(answer.status, 200, "{path}: {answer:?}");
         answer.json()
     }
 
     /// Sends a change request as the pages do.
-    pub(super) fn post(&self, path: &str, body: &Value) -> Value {
+    pub(crate) fn post(&self, path: &str, body: &Value) -> Value {
         let answer = self.ask("POST", &format!("/api{path}"), &[("x-ottla-console", "1")], &body.to_string());
         assert_eq!(answer.status, 200, "{path}: {answer:?}");
         answer.json()

@@ -96,7 +96,7 @@ impl GroupSettings<'_> {
         i32::try_from(self.long(name)).unwrap_or(i32::MAX)
     }
 
-    fn long(&self, name: &config::GroupKey<impl config::Integer>) -> i64 {
+    pub fn long(&self, name: &config::GroupKey<impl config::Integer>) -> i64 {
         let Some(key) = keys::group_key(name) else { return 0 };
         let broker_setting = |name: &str| match self.broker_setting(name) {
             Some(Value::Number(number)) => Some(number),

@@ -6,6 +6,7 @@
 mod applications;
 mod charts;
 
+use std::collections::BTreeSet;
 use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
@@ -21,6 +22,7 @@ use node::context::denial;
 use node::{Node, clock};
 use protocol::diagnostics::{DiagnosticsRequest, DiagnosticsResponse, TIMESTAMPS_SECTION, VERSION};
 use security::acl::{CLUSTER_NAME, Operation, ResourceType};
+use share::Share;
 use tokio::runtime::Handle;
 use tokio::sync::Semaphore;
 
@@ -48,6 +50,7 @@ pub(crate) struct Diagnostics {
     node: Arc<Node>,
     monitoring: Arc<Monitoring>,
     groups: Arc<Groups>,
+    share: Arc<Share>,
     console: Arc<OnceLock<Arc<Console>>>,
 }
 
@@ -57,6 +60,7 @@ impl Diagnostics {
             node: Arc::clone(node),
             monitoring: Arc::clone(&services.monitoring),
             groups: Arc::clone(&services.groups),
+            share: Arc::clone(&services.share),
             console: Arc::clone(console),
         });
         let api = Api::of(&sources, ApiId::Diagnostics, VERSION..=VERSION, |context, input| {
@@ -65,6 +69,23 @@ impl Diagnostics {
             })
         });
         api.on(Listeners::All)
+    }
+
+    async fn jobs(&self, request: &DiagnosticsRequest, caller: &Caller) -> Result<Vec<u8>, ApiError> {
+        let Some((group, topics)) = request.names.split_first() else {
+            return Err(ApiError::new(ErrorCode::InvalidRequest, "names: expected a group, and then topics"));
+        };
+        let topics = {
+            let access = CallerAccess::new(&self.node, caller, API);
+            require(&access, Operation::Describe, (ResourceType::Group, group))?;
+            let distinct: BTreeSet<&str> = topics.iter().map(|topic| topic.as_str()).collect();
+            let visible = distinct
+                .into_iter()
+                .filter(|topic| access.allows_quietly(Operation::Describe, (ResourceType::Topic, topic)));
+            visible.map(str::to_owned).collect()
+        };
+        let _permit = BUILDERS.acquire().await;
+        charts::json(&self.share.jobs(group, topics).await)
     }
 
     /// Returns a sealed session of this broker's console, or nothing if it has ended.
@@ -144,6 +165,8 @@ async fn serve(
 ) -> DiagnosticsResponse {
     let body = if request.section.as_str() == SESSION_SECTION {
         sources.console_session(&request, &caller)
+    } else if request.section.as_str() == diagnosis::jobs::SECTION {
+        sources.jobs(&request, &caller).await
     } else {
         let runtime = Handle::current();
         let reads_logs = matches!(request.section.as_str(), groups::INSPECTION_SECTION | TIMESTAMPS_SECTION);

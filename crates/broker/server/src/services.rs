@@ -28,6 +28,8 @@ pub(crate) struct Services {
     pub(crate) monitoring: Arc<Monitoring>,
     /// The Diagnostics API uses this one directly, for the lag history.
     pub(crate) groups: Arc<Groups>,
+    /// The Diagnostics API uses this one directly, for the jobs of share groups.
+    pub(crate) share: Arc<Share>,
 }
 
 impl Services {
@@ -59,6 +61,6 @@ impl Services {
             monitoring.clone(),
         ];
         all.extend(Tiering::open(node)?.map(|tiering| tiering as _));
-        Ok(Self { all: all.into(), membership, monitoring, groups })
+        Ok(Self { all: all.into(), membership, monitoring, groups, share })
     }
 }

@@ -1,13 +1,16 @@
 //! Share groups on the partitions that this broker leads.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use metric_catalog::Collector;
 use metric_catalog::catalog;
 use metric_catalog::families::Families;
 use timebase::Now;
+use tokio::time::Instant;
 
-use crate::Share;
+use crate::share_partitions::Problem;
+use crate::{Share, health, jobs};
 
 #[derive(Debug)]
 pub(crate) struct ShareCollector(pub(crate) Arc<Share>);
@@ -16,6 +19,8 @@ impl Collector for ShareCollector {
     fn collect(&mut self, _: Now, families: &mut Families) {
         if families.has_details() {
             collect_partitions(&self.0, families);
+            collect_unfinished_jobs(&self.0, families);
+            collect_accounts(&self.0, families);
             collect_dead_letters(&self.0, families);
         }
     }
@@ -51,6 +56,52 @@ fn collect_partitions(service: &Share, families: &mut Families) {
         ] {
             families.set(catalog::SHARE_RECORDS, &[&group.id, outcome], counter.get());
         }
+    }
+}
+
+fn collect_unfinished_jobs(service: &Share, families: &mut Families) {
+    for (group, partitions) in service.partitions.groups() {
+        let mut sums = BTreeMap::<_, u64>::new();
+        for open in &partitions {
+            let Some((window, log)) = open.window_status(Instant::now()).zip(jobs::log_of(&open.partition))
+            else {
+                continue;
+            };
+            for (state, count) in jobs::unfinished(&window, &log, None).named() {
+                *sums.entry((&*open.partition.id().topic, state)).or_default() += count;
+            }
+        }
+        for ((topic, state), count) in sums {
+            families.set(catalog::SHARE_JOBS, &[&group.id, topic, state], count);
+        }
+    }
+}
+
+fn collect_accounts(service: &Share, families: &mut Families) {
+    let statements = health::statements(service);
+    let mut sums = BTreeMap::<_, u64>::new();
+    for statement in &statements {
+        let (group, topic) = (&*statement.key.group_id, &*statement.topic);
+        for (outcome, count) in statement.counts.named() {
+            *sums.entry([group, topic, outcome]).or_default() += count;
+        }
+        for problem in &statement.problems {
+            let partition = &*statement.key.partition.to_string();
+            match problem {
+                Problem::Discards { last_offset, .. } => {
+                    families.set(catalog::SHARE_LAST_DISCARDED, &[group, topic, partition], *last_offset);
+                }
+                Problem::LocksExpire { worker } => {
+                    families.set(catalog::SHARE_LOCKS_EXPIRE, &[group, topic, partition, worker], true);
+                }
+                Problem::WindowFull(blockage) => {
+                    families.set(catalog::SHARE_WINDOW_HELD, &[group, topic, partition], blockage.offset.0);
+                }
+            }
+        }
+    }
+    for (labels, count) in sums {
+        families.set(catalog::SHARE_JOB_OUTCOMES, &labels, count);
     }
 }
 

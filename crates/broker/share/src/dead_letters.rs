@@ -1,7 +1,7 @@
 //! Dead-letter queues of share groups (KIP-1191): a topic for records that a group rejects or that reach its delivery limit.
 //!
 //! Each offset gets one letter, even if retention or compaction has removed its record; the headers identify it (`letter.rs`). If the
-//! group asks for it, the key and value are copied from the log (`source.rs`). A letter that cannot be written is dropped, as in
+//! group asks for it, the key, value and headers are copied from the log (`source.rs`). A letter that cannot be written is dropped, as in
 //! Kafka: at once if the topic is misconfigured (`queue.rs`), after retries if it is unavailable (`destination.rs`). But while the
 //! automatic creation of the topic fails, letters wait (`creation.rs`).
 
@@ -106,8 +106,8 @@ impl DeadLetters {
         statuses.collect()
     }
 
-    /// Writes letters about records of `source`, which this broker leads. Returns when they are committed or dropped; a drop is
-    /// counted and logged. A letter may be written twice.
+    /// Writes letters about records of `source`, which this broker leads. Returns the offset up to which they are committed. The
+    /// rest are dropped, which is counted and logged. A letter may be written twice.
     ///
     /// If the share partition closes while the letters wait for their topic, returns without writing them. The broker that next loads
     /// the share partition sends them.
@@ -117,7 +117,7 @@ impl DeadLetters {
         source: &TopicPartition,
         dead_letter: &DeadLetter,
         is_closed: &(dyn Fn() -> bool + Sync),
-    ) {
+    ) -> Offset {
         let group = self.group(group_id);
         let letters = Letters { group_id, source, dead_letter };
         let mut next = dead_letter.first_offset;
@@ -133,9 +133,13 @@ impl DeadLetters {
                 Ok(end) => next = end,
                 // The topic was deleted or replaced meanwhile.
                 Err(_) if self.creator.must_wait(group_id, &group) => {}
-                Err(error) => return group.record_drop(source, &(next..=dead_letter.last_offset), &error),
+                Err(error) => {
+                    group.record_drop(source, &(next..=dead_letter.last_offset), &error);
+                    break;
+                }
             }
         }
+        next
     }
 
     /// Builds one batch of letters from `next` on and tries once to commit it. Returns the offset after its last record.
@@ -184,7 +188,7 @@ impl DeadLetters {
         group
     }
 
-    /// Reads the keys and values of the records, or of the first of them. Unreadable records get letters with headers only.
+    /// Reads the contents of the records, or of the first of them. Unreadable records get letters with headers only.
     async fn read(
         &self,
         source: &TopicPartition,

@@ -1,9 +1,76 @@
 //! Health checks of share groups.
 
+use std::collections::BTreeMap;
+
+use diagnosis::jobs::list_offsets;
 use findings::{Finding, checks};
 use node::service::RECENT;
+use tokio::time::Instant;
 
 use crate::Share;
+use crate::share_partitions::{Problem, ShareSettings, Statement};
+
+/// Returns the statements of all accounts, without the problems of muted groups.
+pub(crate) fn statements(service: &Share) -> Vec<Statement> {
+    let mut statements = service.partitions.accounts.statements(Instant::now());
+    for statement in statements.iter_mut().filter(|it| !it.problems.is_empty()) {
+        if ShareSettings::of(&service.node.live, &statement.key.group_id).is_muted {
+            statement.problems.clear();
+        }
+    }
+    statements
+}
+
+/// Returns one finding for each group and kind of problem, about the first partition that has it.
+pub(crate) fn job_findings(service: &Share) -> Vec<Finding> {
+    let mut findings = BTreeMap::new();
+    for statement in statements(service) {
+        for problem in &statement.problems {
+            let finding = job_finding(&statement, problem);
+            findings.entry((finding.subject.clone(), finding.check.clone())).or_insert((finding, 0)).1 += 1;
+        }
+    }
+    let with_others = |(mut finding, partitions): (Finding, usize)| {
+        if partitions > 1 {
+            let (others, node) = (partitions - 1, service.node.node_id);
+            finding
+                .message
+                .push_str(&format!(". The same holds for {others} more of the partitions on broker {node}"));
+        }
+        finding
+    };
+    findings.into_values().map(with_others).collect()
+}
+
+fn job_finding(statement: &Statement, problem: &Problem) -> Finding {
+    let (group, partition) =
+        (&statement.key.group_id, format!("{}-{}", statement.topic, statement.key.partition));
+    let (check, predicate) = match problem {
+        Problem::Discards { count, .. } => {
+            let (jobs, offsets) =
+                (if *count == 1 { "job" } else { "jobs" }, list_offsets(&statement.discarded_offsets));
+            (
+                checks::JOBS_DISCARDED,
+                format!("has discarded {count} failed {jobs} of {partition}. Latest offsets: {offsets}"),
+            )
+        }
+        Problem::LocksExpire { worker } => (
+            checks::JOB_LOCKS_EXPIRE,
+            format!("has locks that keep expiring in {partition}. The last one was held by client {worker}"),
+        ),
+        Problem::WindowFull(blockage) => {
+            let (offset, unfinished) = (blockage.offset.0, blockage.unfinished);
+            let holder = match blockage.same_key {
+                Some(count) => {
+                    format!("{count} of its {unfinished} unfinished jobs have the key of offset {offset}")
+                }
+                None => format!("The oldest of its unfinished jobs ({unfinished}) is at offset {offset}"),
+            };
+            (checks::QUEUE_WINDOW_FULL, format!("has a full window in {partition}. {holder}"))
+        }
+    };
+    check.finding(format!("group {group}"), format!("Share group {group} {predicate}")).with("GROUP", group)
+}
 
 pub(crate) fn dead_letter_findings(service: &Share) -> Vec<Finding> {
     let mut findings = Vec::new();

@@ -10,6 +10,7 @@ mod collector;
 mod dead_letters;
 mod handlers;
 mod health;
+mod jobs;
 mod positions;
 pub mod share_coordinator;
 mod share_group_states;
@@ -31,6 +32,7 @@ use node::context::ServiceContext;
 use node::service::{Service, Tasks, Tick};
 use node::shards::{self, Shards};
 use supervisor::spawn_restarting;
+use tokio::time::Instant;
 
 use collector::ShareCollector;
 use dead_letters::DeadLetters;
@@ -40,6 +42,8 @@ use share_partitions::SharePartitions;
 use share_states::ShareStates;
 
 pub use start_offsets::StartOffsets;
+
+const AUDIT_TICKS: u32 = 10;
 
 type Context = ServiceContext<Share>;
 
@@ -101,6 +105,9 @@ impl Service for Share {
             if tick.every(shards::RETRY_TICKS) {
                 self.coordinator.shards.retry_loads(&self.node.image());
             }
+            if tick.every(AUDIT_TICKS) {
+                self.partitions.audit(Instant::now());
+            }
         })
     }
 
@@ -114,7 +121,7 @@ impl Service for Share {
     }
 
     fn findings(&self) -> Vec<Finding> {
-        health::dead_letter_findings(self)
+        [health::job_findings(self), health::dead_letter_findings(self)].concat()
     }
 
     fn collector(self: Arc<Self>) -> Option<Box<dyn Collector>> {

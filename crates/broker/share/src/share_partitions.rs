@@ -2,8 +2,9 @@
 //!
 //! A share partition is opened when a member first fetches it. It is closed when its group's last session
 //! ends, when leadership moves, or when the share coordinator reports that the group's state has been
-//! replaced. Lock order: a session, the groups, a share partition, the saved retry delays.
+//! replaced. Lock order: a session, the groups, a share partition, its account or the saved retry delays.
 
+mod accounts;
 mod group;
 mod group_partition;
 mod queue;
@@ -28,6 +29,7 @@ use tokio::time::Instant;
 
 use crate::dead_letters::DeadLetters;
 use crate::share_states::ShareStates;
+pub(crate) use accounts::{Accounts, Problem, Statement};
 pub(crate) use group::{AcknowledgementCounters, ShareGroup};
 use group_partition::SharedServices;
 pub(crate) use group_partition::{
@@ -36,7 +38,7 @@ pub(crate) use group_partition::{
 use retry_delays::RetryDelays;
 use sessions::{GroupSessions, MemberSession};
 pub(crate) use sessions::{PartitionKey, ShareSession, Stage};
-use settings::ShareSettings;
+pub(crate) use settings::ShareSettings;
 use timer::TimerQueue;
 
 #[derive(Debug)]
@@ -46,7 +48,8 @@ pub(crate) struct SharePartitions {
     /// `group.share.max.share.sessions`
     sessions_max: usize,
     timer: Arc<TimerQueue<TimerTarget>>,
-    retry_delays: Arc<RetryDelays>,
+    pub retry_delays: Arc<RetryDelays>,
+    pub accounts: Accounts,
     groups: Mutex<Groups>,
     pub acknowledgements: AcknowledgementCounters,
 }
@@ -98,12 +101,13 @@ impl SharePartitions {
             sessions_max,
             timer: Arc::default(),
             retry_delays: Arc::default(),
+            accounts: Accounts::default(),
             groups: Mutex::default(),
             acknowledgements: AcknowledgementCounters::default(),
         }
     }
 
-    /// Opens a session for a member on a connection.
+    /// Opens a session for a member on a connection. `worker` names its client in findings.
     ///
     /// # Errors
     /// `SHARE_SESSION_LIMIT_REACHED`
@@ -111,6 +115,7 @@ impl SharePartitions {
         &self,
         (group_id, member_id): (&str, &str),
         connection: u64,
+        worker: &str,
     ) -> Result<Membership, ErrorCode> {
         let mut groups = self.groups.lock();
         let groups = &mut *groups;
@@ -133,6 +138,7 @@ impl SharePartitions {
             *count += usize::from(has_room);
             has_room
         })?;
+        known.group.workers.lock().insert(Arc::clone(&opened.0), worker.into());
         let key = (Arc::clone(&known.group.id), Arc::clone(&opened.0));
         let membership = known.membership(opened);
         if old_connection != Some(connection) {
@@ -219,7 +225,7 @@ impl SharePartitions {
             retry_delays: Arc::clone(&self.retry_delays),
             runtime: Handle::current(),
         };
-        let new = GroupPartition::new(Arc::clone(group), partition, leader_epoch, host);
+        let new = GroupPartition::new(Arc::clone(group), partition, leader_epoch, host, &self.accounts);
         let mut groups = self.groups.lock();
         let known = groups.by_id.get_mut(&group.id).filter(|known| Arc::ptr_eq(&known.group, group));
         // The last session may have ended meanwhile and closed the group; the next member creates a new one.
@@ -243,6 +249,7 @@ impl SharePartitions {
     /// Applies a metadata change. The replica manager has already applied it.
     pub(crate) fn apply(&self, delta: &MetadataDelta) {
         self.apply_to_groups(delta);
+        self.accounts.apply(delta);
         // Last, because closing a share partition saves its delays.
         self.retry_delays.apply(delta, self.node_id());
     }
@@ -290,6 +297,15 @@ impl SharePartitions {
         }
     }
 
+    /// Notes which windows are full, logs the discarded records, and forgets unused accounts.
+    pub(crate) fn audit(&self, now: Instant) {
+        self.groups()
+            .iter()
+            .flat_map(|(_, partitions)| partitions)
+            .for_each(|partition| partition.audit(now));
+        self.accounts.audit(now);
+    }
+
     /// Returns the groups with their open partitions.
     #[must_use]
     pub(crate) fn groups(&self) -> Vec<(Arc<ShareGroup>, Vec<Arc<GroupPartition>>)> {
@@ -318,7 +334,9 @@ impl Groups {
         member_id: &str,
         connection: Option<u64>,
     ) -> Option<Arc<Mutex<ShareSession>>> {
-        let (ended, connection) = self.by_id.get_mut(group_id)?.sessions.end(member_id, connection)?;
+        let known = self.by_id.get_mut(group_id)?;
+        let (ended, connection) = known.sessions.end(member_id, connection)?;
+        known.group.workers.lock().remove(member_id);
         self.session_count -= 1;
         self.forget_session(connection, (group_id, member_id));
         Some(ended)

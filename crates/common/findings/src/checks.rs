@@ -346,6 +346,27 @@ checks! {
             "1m",
             "{{ $value }} partitions of {{ $labels.instance }} have a hanging transaction, which blocks read_committed consumers"
         );
+    JOBS_DISCARDED = "KafkaJobsDiscarded", Warning, Clients,
+        "The jobs stay in the topic until retention deletes them, and `ottla share describe GROUP` shows their offsets. To keep further ones, give the group a dead-letter topic and an ottla.share.retry.delay.ms.",
+        alert(
+            "ottla_share_group_last_discarded_offset",
+            "0m",
+            "Share group {{ $labels.group }} has discarded jobs of {{ $labels.topic }}-{{ $labels.partition }}, the last at offset {{ $value | printf \"%.0f\" }}"
+        );
+    JOB_LOCKS_EXPIRE = "KafkaJobLocksExpire", Warning, Clients,
+        "Its jobs may run twice. Unless the worker hangs, lower the group's ottla.share.delivery.max.records, or raise its share.record.lock.duration.ms.",
+        alert(
+            "ottla_share_group_locks_expiring",
+            "0m",
+            "Share group {{ $labels.group }}: the locks of worker {{ $labels.worker }} keep expiring"
+        );
+    QUEUE_WINDOW_FULL = "KafkaQueueWindowFull", Warning, Clients,
+        "Later jobs wait, so more workers cannot help. Find out why these do not finish, or raise the group's share.partition.max.record.locks.",
+        alert(
+            "ottla_share_group_window_held_offset",
+            "5m",
+            "Share group {{ $labels.group }} is held up at offset {{ $value | printf \"%.0f\" }} of {{ $labels.topic }}-{{ $labels.partition }}"
+        );
     DEAD_LETTER_TOPIC = "KafkaDeadLetterTopicMisconfigured", Warning, Clients,
         "Set up the dead-letter topic as `ottla doctor` and the broker's log describe.",
         alert(

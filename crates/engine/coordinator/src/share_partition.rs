@@ -21,17 +21,20 @@
 //! The caller asks where to read ([`next_read`](SharePartition::next_read)), reads the log
 //! there, and gives the member the records that [`acquire`](SharePartition::acquire) returns.
 //!
-//! Two extensions to Kafka are off by default: [key ordering](SharePartitionConfig::is_ordered_by_key) and a
-//! [retry delay](SharePartitionConfig::retry_delay). All deadlines are monotonic ([`Instant`]).
+//! The extensions to Kafka are off by default: see [`SharePartitionConfig::is_extended`]. With any of them, the window's limit counts
+//! only the unfinished records, so one that waits does not hold up the others. All deadlines are monotonic ([`Instant`]).
 
 mod acknowledge;
 mod acquire;
+mod ages;
 mod config;
 mod effect;
 mod expire;
 mod key_order;
+mod outcome;
 mod retry_delay;
 mod run;
+mod status;
 #[cfg(test)]
 mod tests;
 mod window;
@@ -45,9 +48,11 @@ use crate::share::{DeliveryState, StateBatch, combine};
 pub use acknowledge::{AcknowledgeBatch, AcknowledgeType};
 pub use acquire::{AcquireMode, AcquireOptions, AcquiredRecords, Fetched, FetchedBatch};
 pub use config::{RetryDelay, SharePartitionConfig};
-pub use effect::{DeadLetter, DeadLetterCause, Effect, StateWrite};
+pub use effect::{ArchiveCause, DeadLetter, Effect, StateWrite};
+pub use outcome::{Fate, Outcome, Tally};
 pub use retry_delay::DelayedRecords;
 use run::{Run, State};
+pub use status::{Blockage, WindowStatus};
 use window::Window;
 
 /// One share group's delivery state in one partition.
@@ -58,6 +63,8 @@ pub struct SharePartition {
     next_write: u64,
     /// Lower bound on every lock deadline and retry time. `None` if there are none.
     deadline: Option<Instant>,
+    /// Those that the caller has not [taken](Self::take_outcomes) yet.
+    outcomes: Vec<Outcome>,
 }
 
 impl SharePartition {
@@ -79,9 +86,11 @@ impl SharePartition {
                 DeliveryState::Acknowledged | DeliveryState::Archived => State::Done,
                 DeliveryState::Archiving => {
                     let cause = if batch.delivery_count >= config.delivery_count_limit {
-                        DeadLetterCause::DeliveryCountExceeded
+                        ArchiveCause::DeliveryCountExceeded
+                    } else if batch.delivery_count == 0 {
+                        ArchiveCause::Expired
                     } else {
-                        DeadLetterCause::Rejected
+                        ArchiveCause::Rejected
                     };
                     effects.push(Effect::DeadLetter(DeadLetter::of(&batch, cause)));
                     State::Archiving(cause)
@@ -92,15 +101,19 @@ impl SharePartition {
             window.extend(end, run);
         }
         window.advance();
-        (Self { config, window, next_write: 0, deadline: None }, effects)
+        (Self { config, window, next_write: 0, deadline: None, outcomes: Vec::new() }, effects)
     }
 
     /// Applies changed group settings. Held locks keep their deadlines; pending retries are capped at the new delay.
     pub fn configure(&mut self, now: Instant, config: SharePartitionConfig) {
         let has_new_delay = config.retry_delay != self.config.retry_delay;
+        let has_new_delivery_delay = config.delivery_delay_ms != self.config.delivery_delay_ms;
         self.config = config;
         if has_new_delay {
             self.cap_delays(now);
+        }
+        if has_new_delivery_delay {
+            self.forget_delivery_delays(now);
         }
     }
 
@@ -123,6 +136,12 @@ impl SharePartition {
         self.window.end() - self.window.start()
     }
 
+    /// Returns by how many records the window may grow. It is negative if a whole batch has exceeded the limit.
+    fn room(&self) -> i64 {
+        let occupied = if self.config.is_extended() { self.window.unfinished() } else { self.in_flight() };
+        self.config.record_locks_max - occupied
+    }
+
     /// Returns the start offset plus the number of completed records after it.
     #[must_use]
     pub fn completed(&self) -> i64 {
@@ -139,6 +158,7 @@ impl SharePartition {
 
     /// Drops all state before the log's new start offset, including records that members still hold.
     pub fn log_start_moved(&mut self, log_start_offset: Offset) {
+        self.record_deletion(log_start_offset.0);
         self.window.drop_before(log_start_offset.0);
         self.window.advance();
     }
@@ -164,7 +184,30 @@ impl SharePartition {
         self.write_of(Vec::new())
     }
 
-    fn write_of(&mut self, batches: Vec<StateBatch>) -> StateWrite {
+    /// Rewrites the finished batches so that they merge in the share coordinator, which would otherwise keep one for each change of
+    /// state or delivery count in the whole window. Each one also covers the finished records around it, and takes precedence over
+    /// whatever is stored for them. Apache Kafka merges by the same rule.
+    fn merge_finished(&self, batches: Vec<StateBatch>) -> Vec<StateBatch> {
+        let widened = batches.into_iter().map(|batch| match batch.state {
+            DeliveryState::Available | DeliveryState::Archiving => batch,
+            DeliveryState::Acknowledged | DeliveryState::Archived => {
+                let before = self.window.done_around(batch.first_offset.0 - 1);
+                let after = self.window.done_around(batch.last_offset.0 + 1);
+                StateBatch {
+                    first_offset: before.map_or(batch.first_offset, |done| Offset(done.start)),
+                    last_offset: after.map_or(batch.last_offset, |done| Offset(done.end - 1)),
+                    state: DeliveryState::Archived,
+                    delivery_count: i16::MAX,
+                }
+            }
+        });
+        combine(widened, Offset::ZERO)
+    }
+
+    fn write_of(&mut self, mut batches: Vec<StateBatch>) -> StateWrite {
+        if self.config.is_extended() && self.in_flight() > self.config.record_locks_max {
+            batches = self.merge_finished(batches);
+        }
         let id = self.next_write;
         self.next_write += 1;
         StateWrite {

@@ -5,6 +5,7 @@ mod applications;
 mod cluster;
 mod disks;
 mod duties;
+mod queues;
 mod routine;
 mod services;
 
@@ -67,7 +68,9 @@ pub(crate) const ALL: &[(&str, Layout, Script)] = drills![
     SINGLE: services::mirror,
     SINGLE: services::tables,
     SINGLE: services::registry,
-    SINGLE: services::dead_letters,
+    SINGLE: queues::dead_letters,
+    SINGLE: queues::failing_jobs,
+    SINGLE: queues::backlogs,
     SINGLE: disks::failing_disks,
     SINGLE: disks::incomplete_backup,
     SINGLE: disks::troubled_process,

@@ -1,14 +1,19 @@
 //! `ottla share`: share groups, which read a topic as a queue.
 
+mod redrive;
+
 use std::process::ExitCode;
+use std::time::Duration;
 
 use clap::{Args, Subcommand};
 use client::admin::{groups, shares};
+use diagnosis::jobs::list_offsets;
+use health::evidence::{Brokers, Jobs};
 use serde_json::{Value, json};
 
 use super::common::{Common, Session};
 use super::topic;
-use super::ui::{Column, Failure, Outcome, col, escape, table};
+use super::ui::{Column, Failure, Outcome, col, escape, print_stderr, table};
 use super::words::{Position, parse_partitions, starts_of};
 
 #[derive(Subcommand, Debug)]
@@ -16,11 +21,16 @@ pub(crate) enum ShareVerb {
     /// List share groups
     #[command(visible_alias = "ls")]
     List(PlainArgs),
-    /// Show the members and offsets of share groups
+    /// Show the members and offsets of share groups, and what became of their jobs
     Describe(DescribeArgs),
     /// Reset the offsets of a share group that has no members
     #[command(visible_alias = "reset", after_help = "Examples:\n  ottla share seek jobs orders --to start")]
     Seek(SeekArgs),
+    /// Send a share group's dead letters back to their topics, each one once
+    #[command(
+        after_help = "Examples:\n  ottla share redrive packers --dry-run\n  ottla share redrive packers --filter \"country = 'NZ'\""
+    )]
+    Redrive(redrive::RedriveArgs),
     /// Delete a share group that has no members
     #[command(visible_alias = "rm")]
     Delete(GroupArgs),
@@ -66,6 +76,9 @@ pub(crate) fn run(verb: ShareVerb) -> ExitCode {
             args.common.clone().run("share describe", async |s| describe(s, args.group.as_deref()).await)
         }
         ShareVerb::Seek(args) => args.common.clone().run("share seek", async |s| seek(s, &args).await),
+        ShareVerb::Redrive(args) => {
+            args.common.clone().run("share redrive", async |s| redrive::run(s, &args).await)
+        }
         ShareVerb::Delete(args) => {
             args.common.clone().run("share delete", async |s| delete(s, &args.group).await)
         }
@@ -84,6 +97,25 @@ pub(crate) async fn list(session: &Session, kind: &str) -> Result<Outcome, Failu
 const MEMBERS: &[Column] =
     &[col("CLIENT", "client"), col("HOST", "host"), col("MEMBER", "member"), col("TOPICS", "topics")];
 const OFFSETS: &[Column] = &[col("PARTITION", "partition"), col("START", "start"), col("LAG", "lag")];
+const JOBS: &[Column] = &[
+    col("PARTITION", "partition"),
+    col("START", "start"),
+    col("LAG", "lag"),
+    col("WAITING", "waiting"),
+    col("IN FLIGHT", "in_flight"),
+    col("DELAYED", "delayed"),
+];
+const OUTCOMES: &[Column] = &[
+    col("PARTITION", "partition"),
+    col("DONE", "done"),
+    col("RETRIED", "retried"),
+    col("TIMED OUT", "timed_out"),
+    col("DEAD-LETTERED", "dead_lettered"),
+    col("DISCARDED", "discarded"),
+    col("EXPIRED", "expired"),
+    col("DELETED", "deleted"),
+];
+const JOBS_TIMEOUT: Duration = Duration::from_secs(3);
 
 async fn describe(session: &Session, name: Option<&str>) -> Result<Outcome, Failure> {
     let listed = if name.is_none() { groups::list(&session.cluster, &["share"]).await? } else { Vec::new() };
@@ -100,6 +132,8 @@ async fn describe(session: &Session, name: Option<&str>) -> Result<Outcome, Fail
 async fn description(session: &Session, name: &str) -> Result<(Value, String), Failure> {
     let group = shares::describe(&session.cluster, name).await?;
     let offsets = shares::offsets(&session.cluster, name).await?;
+    let jobs =
+        jobs(session, name, &offsets.iter().map(|topic| &*topic.topic_name).collect::<Vec<_>>()).await?;
     let members = group.members.iter().map(|member| {
         json!({
             "member": &*member.member_id,
@@ -112,23 +146,54 @@ async fn description(session: &Session, name: &str) -> Result<(Value, String), F
     let partitions = offsets.iter().flat_map(|topic| {
         topic.partitions.iter().map(|partition| {
             let known = |number: i64| Some(number).filter(|number| *number >= 0);
-            json!({
+            let mut item = json!({
                 "partition": format!("{}-{}", topic.topic_name, partition.partition_index),
                 "start": known(partition.start_offset),
                 "lag": known(partition.lag),
-            })
+            });
+            jobs.add_to(&mut item, &topic.topic_name, partition.partition_index);
+            item
         })
     });
     let partitions: Vec<Value> = partitions.collect();
     let mut text = format!("{}  {}\n", escape(name), group.group_state);
-    for (columns, rows) in [(MEMBERS, &members), (OFFSETS, &partitions)] {
+    let counted: Vec<Value> = partitions.iter().filter(|item| item["done"].is_u64()).cloned().collect();
+    let position_columns = if counted.is_empty() { OFFSETS } else { JOBS };
+    for (columns, rows) in [(MEMBERS, &members), (position_columns, &partitions), (OUTCOMES, &counted)] {
         if !rows.is_empty() {
             text.push_str(&table(columns, rows, false));
+        }
+    }
+    for item in &counted {
+        let ranges: Vec<(i64, i64)> =
+            serde_json::from_value(item["discarded_offsets"].clone()).unwrap_or_default();
+        if let (Some(partition), false) = (item["partition"].as_str(), ranges.is_empty()) {
+            text.push_str(&format!("Latest discarded offsets of {partition}: {}\n", list_offsets(&ranges)));
         }
     }
     let item =
         json!({ "group": name, "state": &*group.group_state, "members": members, "partitions": partitions });
     Ok((item, text))
+}
+
+async fn jobs(session: &Session, group: &str, topics: &[&str]) -> Result<Jobs, Failure> {
+    let ids: Vec<_> = session
+        .cluster
+        .metadata(client::Topics::None)
+        .await?
+        .brokers
+        .iter()
+        .map(|broker| broker.id)
+        .collect();
+    let jobs =
+        Brokers { cluster: &session.cluster, ids: &ids, timeout: JOBS_TIMEOUT }.jobs(group, topics).await;
+    for (broker, error) in &jobs.errors {
+        print_stderr(&format!(
+            "warning: the jobs that broker {broker} has counted are missing: {}",
+            escape(&error.to_string())
+        ));
+    }
+    Ok(jobs)
 }
 
 async fn seek(session: &Session, args: &SeekArgs) -> Result<Outcome, Failure> {

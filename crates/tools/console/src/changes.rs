@@ -18,6 +18,7 @@ mod nodes;
 mod permission;
 mod preview;
 mod reassign;
+mod redrive;
 mod settings;
 mod target;
 mod undelete;
@@ -61,6 +62,8 @@ pub(crate) async fn route(user: &User, path: &[&str], body: &[u8]) -> Result<Pag
         ["deleted-topics", id, "undelete"] => undelete::apply(user, id).boxed(),
         ["groups", group, "delete", "preview"] => delete_group::preview(user, group).boxed(),
         ["groups", group, "delete"] => delete_group::apply(user, group, parse(body)?).boxed(),
+        ["groups", group, "redrive", "preview"] => redrive::preview(user, group, parse(body)?).boxed(),
+        ["groups", group, "redrive"] => redrive::apply(user, group, parse(body)?).boxed(),
         ["transactions", id, "abort", "preview"] => abort::preview(user, id).boxed(),
         ["transactions", id, "abort"] => abort::apply(user, id, parse(body)?).boxed(),
         _ => return Err(not_found()),

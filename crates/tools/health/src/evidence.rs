@@ -1,6 +1,7 @@
 //! Reads the brokers' reports about their clients, groups and resources, and merges them.
 
 mod groups;
+mod jobs;
 
 use std::cmp::Reverse;
 use std::collections::btree_map::Entry;
@@ -19,6 +20,7 @@ use serde_json::{Value, json};
 use crate::snapshot::within;
 pub(crate) use groups::describe;
 pub use groups::{GroupReports, States, add_progress, event_row, urgency};
+pub use jobs::Jobs;
 
 /// The brokers to ask, and how long to wait for each.
 #[derive(Clone, Copy, Debug)]

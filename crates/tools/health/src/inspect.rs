@@ -18,6 +18,12 @@ pub async fn inspect(cluster: &Arc<Cluster>, snapshot: &Snapshot, timeout: Durat
     findings.extend(rules::uneven_leadership(snapshot));
     findings.extend(snapshot.skipped.iter().map(|(what, reason)| skipped(what, reason)));
     let mut diagnosis = Box::pin(crate::diagnose(cluster, snapshot, timeout)).await;
+    // A full window is the cause of these, and their remedies would not help.
+    let symptoms = [checks::GROUP_BEHIND.name, checks::GROUP_STALLED.name];
+    let is_held_up = |subject: &str| {
+        findings.iter().any(|it| it.check == checks::QUEUE_WINDOW_FULL.name && it.subject == subject)
+    };
+    diagnosis.findings.retain(|it| !(symptoms.contains(&&*it.check) && is_held_up(&it.subject)));
     findings.append(&mut diagnosis.findings);
     findings.extend(listeners::inspect(cluster, snapshot, &diagnosis, timeout).await);
     let topics: Vec<&Topic> = snapshot.metadata.topics.iter().collect();

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use config::keys::{self, group_entity};
 use coordinator::group::{GroupSnapshot, Owner};
 use diagnosis::clients::truncate;
-use diagnosis::progress::{ExpectedDelay, GroupSample, Member, PartitionSample, TopicSample};
+use diagnosis::progress::{ExpectedDelay, FAR_BEHIND_MS, GroupSample, Member, PartitionSample, TopicSample};
 use diagnosis::timeline::Process;
 use metadata::{ConfigResource, ConfigResourceKind, MetadataImage};
 use model::TopicPartition;
@@ -18,6 +18,7 @@ use node::topics::TRANSACTION_STATE;
 use timebase::{Monotonic, Now};
 
 use crate::Groups;
+use crate::group_cluster::GroupSettings;
 use crate::lag::Survey;
 
 /// Samples groups as of one moment.
@@ -48,7 +49,7 @@ impl<'a> Sampler<'a> {
             members: group.owners.iter().map(member).collect(),
             membership,
             committed_ms_ago: group.committed_at.map(|time| self.now.wall.0.saturating_sub(time.0).max(0)),
-            expected_delay: self.expected_delay(id),
+            expected_delay: self.expected_delay(group),
             transaction_timeout_ms_max: self
                 .groups
                 .node
@@ -67,13 +68,21 @@ impl<'a> Sampler<'a> {
         self.logs.into_keys().collect()
     }
 
-    fn expected_delay(&self, group_id: &Arc<str>) -> ExpectedDelay {
-        let resource = ConfigResource { kind: ConfigResourceKind::Group, name: Arc::clone(group_id) };
-        let text = self
-            .image
-            .configs(&resource)
-            .and_then(|own| own.get(group_entity::OTTLA_GROUP_EXPECTED_DELAY_MS));
-        ExpectedDelay::from_setting(text.and_then(|text| text.trim().parse().ok()).unwrap_or(0))
+    fn expected_delay(&self, group: &GroupSnapshot) -> ExpectedDelay {
+        let resource = ConfigResource { kind: ConfigResourceKind::Group, name: Arc::clone(&group.group_id) };
+        let Some(own) = self.image.configs(&resource) else { return ExpectedDelay::Unset };
+        let node = &self.groups.node;
+        let dynamic = &self.image.dynamic_broker_configs(node.node_id);
+        let settings = GroupSettings { config: &node.config, dynamic, own };
+        let declared =
+            own.get(group_entity::OTTLA_GROUP_EXPECTED_DELAY_MS).and_then(|text| text.trim().parse().ok());
+        match ExpectedDelay::from_setting(declared.unwrap_or(0)) {
+            ExpectedDelay::Unset if group.group_type == "share" => match intended_wait_ms(&settings) {
+                0 => ExpectedDelay::Unset,
+                ms => ExpectedDelay::Ms(ms + FAR_BEHIND_MS),
+            },
+            declared => declared,
+        }
     }
 
     /// Returns `None` if the topic does not exist.
@@ -115,6 +124,18 @@ impl<'a> Sampler<'a> {
             partitions: partitions.collect(),
         })
     }
+}
+
+/// Returns how long a share group's settings can make one record wait, for its first delivery and for all its retries.
+fn intended_wait_ms(settings: &GroupSettings<'_>) -> i64 {
+    /// About 35 years. Keeps sums from overflowing.
+    const MS_MAX: i64 = 1 << 40;
+    let first_ms = i64::from(settings.number(group_entity::OTTLA_SHARE_RETRY_DELAY_MS));
+    let max_ms =
+        Some(i64::from(settings.number(group_entity::OTTLA_SHARE_RETRY_DELAY_MAX_MS))).filter(|ms| *ms > 0);
+    let retries = 0..(settings.number(group_entity::SHARE_DELIVERY_COUNT_LIMIT) - 1).min(30);
+    let retries_ms: i64 = retries.map(|retry| (first_ms << retry).min(max_ms.unwrap_or(MS_MAX))).sum();
+    settings.long(group_entity::OTTLA_SHARE_DELIVERY_DELAY_MS).min(MS_MAX) + retries_ms
 }
 
 /// Returns the partitions that have a committed offset or an owner, by topic and index.

@@ -81,6 +81,16 @@ metrics! {
     /// Records of a share group by outcome, since this broker began serving the group: delivered, redelivered
     /// (a subset of delivered), acknowledged, or archived (rejected, over the delivery limit, or a gap).
     SHARE_RECORDS = Counter "ottla_share_group_records_total" ["group", "outcome"];
+    /// Unfinished jobs of a share group in the partitions that its workers fetch from this broker, by state: waiting, in_flight or delayed.
+    SHARE_JOBS = Gauge "ottla_share_group_unfinished_jobs" ["group", "topic", "state"];
+    /// Jobs of a share group by outcome: done, dead_lettered, discarded or deleted. Also counts the events retried, timed_out and expired.
+    SHARE_JOB_OUTCOMES = Counter "ottla_share_group_jobs_total" ["group", "topic", "outcome"];
+    /// Offset of the job that a share group has last discarded, unless for its age. Absent an hour later.
+    SHARE_LAST_DISCARDED = Gauge "ottla_share_group_last_discarded_offset" ["group", "topic", "partition"];
+    /// 1 while a share group's locks keep expiring, with the client that held the last one. Otherwise absent.
+    SHARE_LOCKS_EXPIRE = Gauge "ottla_share_group_locks_expiring" ["group", "topic", "partition", "worker"];
+    /// Offset of the job that has kept a share group's window full for a minute. Otherwise absent.
+    SHARE_WINDOW_HELD = Gauge "ottla_share_group_window_held_offset" ["group", "topic", "partition"];
     /// Dead letters of a share group that this broker has written.
     DEAD_LETTERS = Counter "kafka_server_sharegroupmetrics_deadletterqueuerecordcount_total" ["group"];
     /// Attempts to write a batch of dead letters, including retries.

@@ -1,7 +1,7 @@
 //! Builds dead letters, whose headers say where the record came from and why it was dead-lettered.
 
 use bytes::Bytes;
-use coordinator::share_partition::{DeadLetter, DeadLetterCause};
+use coordinator::share_partition::{ArchiveCause, DeadLetter};
 use model::{BatchBuilder, Millis, Offset, TopicPartition};
 
 use super::source::{Content, Contents};
@@ -37,10 +37,7 @@ impl Letters<'_> {
                 headers.iter().map(|(name, value)| (*name, Some(value.as_bytes()))).collect();
             let headers_size: usize =
                 headers.iter().map(|(name, value)| name.len() + value.map_or(0, <[u8]>::len)).sum();
-            let size = |content: &Content| {
-                let len = |bytes: &Option<Vec<u8>>| bytes.as_ref().map_or(0, Vec::len);
-                RECORD_OVERHEAD + headers_size + len(&content.key) + len(&content.value)
-            };
+            let size = |content: &Content| RECORD_OVERHEAD + headers_size + content.size;
             let mut content = contents.records.get(&offset).unwrap_or(&nothing);
             if builder.size_bytes() + size(content) > bytes_max {
                 if !builder.is_empty() {
@@ -48,6 +45,9 @@ impl Letters<'_> {
                 }
                 content = &nothing;
             }
+            // Ours come last, because clients take the last header of a name.
+            let original = content.headers.iter().map(|(name, value)| (name.as_str(), value.as_deref()));
+            let headers: Vec<_> = original.chain(headers).collect();
             builder.push(now.0, content.key.as_deref(), content.value.as_deref(), &headers);
             offset = Offset(offset.0 + 1);
         }
@@ -56,8 +56,9 @@ impl Letters<'_> {
 
     fn headers(&self, offset: Offset) -> [(&'static str, String); 6] {
         let reason = match self.dead_letter.cause {
-            DeadLetterCause::Rejected => "Offset rejected by client.",
-            DeadLetterCause::DeliveryCountExceeded => "Offset delivery count exceeded the threshold.",
+            ArchiveCause::Rejected => "Offset rejected by client.",
+            ArchiveCause::DeliveryCountExceeded => "Offset delivery count exceeded the threshold.",
+            ArchiveCause::Expired => "Record exceeded the maximum age.",
         };
         [
             ("__dlq.errors.topic", self.source.topic.to_string()),
@@ -83,7 +84,7 @@ mod tests {
             first_offset: Offset(5),
             last_offset: Offset(8),
             delivery_count: 2,
-            cause: DeadLetterCause::Rejected,
+            cause: ArchiveCause::Rejected,
         };
         let about = Letters { group_id: "g", source: &source, dead_letter: &dead_letter };
         let (batch, end) = about.batch(Offset(5), contents, bytes_max, Millis(1));
@@ -111,7 +112,8 @@ mod tests {
 
     #[test]
     fn each_offset_gets_a_letter_with_its_available_contents() {
-        let content = |len| Content { key: None, value: Some(vec![b'x'; len]) };
+        let content =
+            |len| Content { key: None, value: Some(vec![b'x'; len]), headers: Vec::new(), size: len };
         let records = [(Offset(6), content(100)), (Offset(8), content(2_000))].into();
         let contents = Contents { records, last_offset: Offset(8) };
         assert_eq!(written(10_000, &contents), ("5=0 6=100 7=0 8=2000".to_owned(), 9));

@@ -1,4 +1,4 @@
-//! Reads the keys and values for dead letters from the source partition's log.
+//! Reads the keys, values and headers for dead letters from the source partition's log.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -14,12 +14,14 @@ use tokio::time::{Instant, timeout_at};
 
 /// Size of one read. A larger batch is read whole.
 const READ_BYTES: usize = 64 << 10;
+/// Largest size of the two lengths of a header.
+const HEADER_OVERHEAD: usize = 10;
 /// Records are not copied from a batch that decompresses to more than this.
 const DECOMPRESSED_BYTES_MAX: usize = 16 << 20;
 /// Longest wait for remote storage per call. The group's queue is held up meanwhile.
 const REMOTE_READ_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// Keys and values by offset. A record without an entry is deleted or too large.
+/// Records by offset. A record without an entry is deleted or too large.
 #[derive(Debug, Default, PartialEq)]
 pub(super) struct Contents {
     pub(super) records: BTreeMap<Offset, Content>,
@@ -31,6 +33,9 @@ pub(super) struct Contents {
 pub(super) struct Content {
     pub(super) key: Option<Vec<u8>>,
     pub(super) value: Option<Vec<u8>>,
+    pub(super) headers: Vec<(String, Option<Vec<u8>>)>,
+    /// The most bytes that all of this takes in a letter.
+    pub(super) size: usize,
 }
 
 impl Contents {
@@ -167,7 +172,11 @@ impl Reading {
             if offset > last {
                 break;
             }
-            let size = record.key.map_or(0, <[u8]>::len) + record.value.map_or(0, <[u8]>::len);
+            let len = |bytes: Option<&[u8]>| bytes.map_or(0, <[u8]>::len);
+            let headers = record.headers.map(|(name, value)| (String::from_utf8_lossy(name), value));
+            let headers_size: usize =
+                headers.clone().map(|(name, value)| HEADER_OVERHEAD + name.len() + len(value)).sum();
+            let size = len(record.key) + len(record.value) + headers_size;
             if size > self.bytes_max {
                 continue;
             }
@@ -176,7 +185,12 @@ impl Reading {
                 return false;
             };
             self.bytes_left = left;
-            let content = Content { key: record.key.map(Into::into), value: record.value.map(Into::into) };
+            let content = Content {
+                key: record.key.map(Into::into),
+                value: record.value.map(Into::into),
+                headers: headers.map(|(name, value)| (name.into_owned(), value.map(Into::into))).collect(),
+                size,
+            };
             self.contents.records.insert(offset, content);
         }
         true
@@ -191,6 +205,7 @@ mod tests {
 
     #[test]
     fn records_are_copied_from_all_batch_types_up_to_the_size_limit() {
+        const LARGE: &str = "a value that is larger than four of the other records";
         let batch = |base_offset, codec, values: &[&str]| {
             let mut builder =
                 BatchBuilder::new().with_base_offset(Offset(base_offset)).with_compression(codec, None);
@@ -204,7 +219,7 @@ mod tests {
         };
         let log = [
             batch(0, Compression::None, &["a", "b"]),
-            batch(2, Compression::Lz4, &["c", "too large", "d"]),
+            batch(2, Compression::Lz4, &["c", LARGE, "d"]),
             batch(9, Compression::Zstd, &["e", "f", "g"]),
         ]
         .concat();
@@ -219,8 +234,8 @@ mod tests {
             let records: Vec<_> = records.into_iter().map(text).collect();
             (records.join(" "), last_offset.0, end.map(|end| end.0))
         };
-        assert_eq!(read(1, 10, 8), ("1b 2c 4d 9e".to_owned(), 9, None));
-        assert_eq!(read(1, 3, 100), ("1b 2c 3too large".to_owned(), 3, None));
+        assert_eq!(read(1, 10, 13 * 4), ("1b 2c 4d 9e".to_owned(), 9, None));
+        assert_eq!(read(1, 3, 100), (format!("1b 2c 3{LARGE}"), 3, None));
         assert_eq!(read(10, 20, 100), ("10f 11g".to_owned(), 20, Some(12)));
     }
 }

@@ -19,6 +19,7 @@ use std::ops::RangeInclusive;
 use std::sync::Arc;
 
 use coordinator::share_partition::{AcquireMode, AcquireOptions};
+use diagnosis::clients::truncate;
 use model::{ErrorCode, Uuid, clamp};
 use network::connection::Reply;
 use node::counters::waiting::Operation;
@@ -105,7 +106,10 @@ fn begin(
     let shares = &context.service.partitions;
     let member = match stage {
         Stage::Opens if has_acknowledgements => return Err(ErrorCode::InvalidRequest),
-        Stage::Opens => shares.open_session(ids, context.connection)?,
+        Stage::Opens => {
+            let worker = format!("{} at {}", truncate(&context.client_id), context.origin.ip);
+            shares.open_session(ids, context.connection, &worker)?
+        }
         Stage::Continues | Stage::Ends => shares.continue_session(ids, request.share_session_epoch)?,
     };
     if stage != Stage::Ends {
@@ -168,11 +172,12 @@ fn acknowledge(
     acknowledgements
 }
 
-fn acquire_options(request: &ShareFetchRequest) -> AcquireOptions {
-    let is_limited = request.share_acquire_mode == RECORD_LIMIT_MODE;
+/// `group_max` is the group's limit on the records of one delivery.
+fn acquire_options(request: &ShareFetchRequest, group_max: Option<i32>) -> AcquireOptions {
+    let is_limited = request.share_acquire_mode == RECORD_LIMIT_MODE || group_max.is_some();
     AcquireOptions {
         mode: if is_limited { AcquireMode::RecordLimit } else { AcquireMode::BatchOptimized },
-        records_max: request.max_records,
+        records_max: request.max_records.min(group_max.unwrap_or(i32::MAX)),
         batch_size: request.batch_size,
     }
 }

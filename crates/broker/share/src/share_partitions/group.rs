@@ -1,9 +1,11 @@
 //! State shared by the share partitions of one group.
 
+use std::collections::HashMap;
 use std::sync::Arc;
 
 use arc_swap::ArcSwap;
 use coordinator::share_partition::AcknowledgeBatch;
+use parking_lot::Mutex;
 use replication::counters::Counter;
 
 use super::settings::ShareSettings;
@@ -13,6 +15,8 @@ pub(crate) struct ShareGroup {
     pub id: Arc<str>,
     settings: ArcSwap<ShareSettings>,
     pub counters: ShareCounters,
+    /// The client id and address of each member that has a session. No other lock is taken under this one.
+    pub(super) workers: Mutex<HashMap<Arc<str>, Arc<str>>>,
 }
 
 /// Record counts since this broker began to serve the group.
@@ -54,7 +58,12 @@ impl AcknowledgementCounters {
 
 impl ShareGroup {
     pub(super) fn new(id: Arc<str>, settings: ShareSettings) -> Self {
-        Self { id, settings: ArcSwap::from_pointee(settings), counters: ShareCounters::default() }
+        Self {
+            id,
+            settings: ArcSwap::from_pointee(settings),
+            counters: ShareCounters::default(),
+            workers: Mutex::default(),
+        }
     }
 
     #[must_use]

@@ -11,6 +11,7 @@
 //! tracks the in-flight records under one short lock. The log is read without that lock. Lock order: this
 //! lock, then the queue's.
 
+mod accounting;
 mod delivery;
 mod fetching;
 mod loading;
@@ -34,6 +35,7 @@ use tokio::sync::{Notify, oneshot};
 use tokio::time::Instant;
 
 use super::TimerTarget;
+use super::accounts::{Account, Accounts};
 use super::group::ShareGroup;
 use super::queue::Queue;
 use super::retry_delays::RetryDelays;
@@ -46,6 +48,8 @@ use writing::Writes;
 /// Longest time for which an alarm is set. An alarm outlives its share partition, so those for long retry delays would pile up
 /// while workers reconnect.
 const TIMER_DELAY_MAX: Duration = Duration::from_secs(60);
+/// Shortest time between the alarms of a group with a delivery delay, in which every record can have its own.
+const TIMER_DELAY_MIN: Duration = Duration::from_millis(10);
 
 #[derive(Debug)]
 pub(crate) struct GroupPartition {
@@ -55,6 +59,7 @@ pub(crate) struct GroupPartition {
     /// Leader epoch in which this share partition was opened.
     leader_epoch: LeaderEpoch,
     host: SharedServices,
+    account: Arc<Account>,
     queue: Arc<Queue>,
     /// Notifies the queue of new records.
     watching: Watching,
@@ -128,12 +133,14 @@ impl GroupPartition {
         partition: Arc<Partition>,
         leader_epoch: LeaderEpoch,
         host: SharedServices,
+        accounts: &Accounts,
     ) -> Arc<Self> {
         let key = SharePartitionKey {
             group_id: Arc::clone(&group.id),
             topic_id: partition.topic_id(),
             partition: partition.id().partition,
         };
+        let account = accounts.open(&key, &partition.id().topic);
         let queue = Arc::new(Queue::default());
         let watch = Arc::new(Watch::with_callback(Arc::clone(&queue) as _));
         let watching = Watching::new(&partition, &watch, 0);
@@ -143,6 +150,7 @@ impl GroupPartition {
             key,
             leader_epoch,
             host,
+            account,
             queue,
             watching,
             hasher: foldhash::fast::RandomState::default(),
@@ -200,8 +208,7 @@ impl GroupPartition {
                 return;
             }
             open.timer = None;
-            let (in_flight, effects) = (open.core.acquired(), open.core.expire(now));
-            self.group.counters.timed_out.add(in_flight - open.core.acquired());
+            let effects = open.core.expire(now);
             self.apply_effects(open, effects, None);
         }
     }
@@ -259,6 +266,7 @@ impl GroupPartition {
             State::Open(open) => {
                 let delayed = open.core.delayed();
                 self.host.retry_delays.save(Instant::now(), &self.key, delayed);
+                self.account.entries.lock().set_blockage(Instant::now(), None);
             }
         }
         *state = State::Closed(member_error);
@@ -361,6 +369,7 @@ impl GroupPartition {
                 Effect::Wake => replication::WatchCallback::on_change(&*self.queue),
             }
         }
+        self.count_outcomes(open);
         self.set_timer(open);
     }
 
@@ -368,7 +377,13 @@ impl GroupPartition {
         if let Some(deadline) = open.core.next_deadline()
             && open.timer.is_none_or(|timer| deadline < timer)
         {
-            let at = deadline.min(Instant::now() + TIMER_DELAY_MAX);
+            let now = Instant::now();
+            let has_delay = self.group.settings().partition.delivery_delay_ms.is_some();
+            let earliest = if has_delay { now + TIMER_DELAY_MIN } else { deadline };
+            let at = deadline.max(earliest).min(now + TIMER_DELAY_MAX);
+            if open.timer.is_some_and(|timer| timer <= at) {
+                return;
+            }
             open.timer = Some(at);
             self.host.timer.set(at, TimerTarget::Partition(self.this.clone()));
         }

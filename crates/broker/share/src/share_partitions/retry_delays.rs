@@ -19,7 +19,7 @@ const SWEEP_INTERVAL: Duration = Duration::from_secs(60);
 
 /// Has an entry for each partition that this broker leads and that a share group has read during this leadership.
 #[derive(Debug, Default)]
-pub(super) struct RetryDelays(Mutex<HashMap<(Uuid, i32), Leadership>>);
+pub(crate) struct RetryDelays(Mutex<HashMap<(Uuid, i32), Leadership>>);
 
 #[derive(Debug)]
 struct Leadership {
@@ -36,6 +36,15 @@ impl RetryDelays {
         let new = || Leadership { since: now, swept_at: now, by_group: HashMap::new() };
         let leadership = partitions.entry((key.topic_id, key.partition)).or_insert_with(new);
         (leadership.since, leadership.by_group.remove(&key.group_id).unwrap_or_default())
+    }
+
+    /// Returns the number of records of a closed share partition that wait for a retry.
+    pub(crate) fn pending(&self, now: Instant, key: &SharePartitionKey) -> u64 {
+        let partitions = self.0.lock();
+        let saved =
+            partitions.get(&(key.topic_id, key.partition)).and_then(|it| it.by_group.get(&key.group_id));
+        let pending = saved.into_iter().flatten().filter(|records| records.due > now);
+        pending.map(|records| records.offsets.end.abs_diff(records.offsets.start)).sum()
     }
 
     /// Keeps the delays of a share partition that is being closed, unless the leadership has moved.

@@ -17,6 +17,8 @@ pub(crate) struct ShareSettings {
     pub isolation: FetchIsolation,
     /// `share.auto.offset.reset`
     pub reset: OffsetReset,
+    /// Whether the group's problems are kept out of the findings and alerts.
+    pub is_muted: bool,
 }
 
 /// Where a group starts in a partition for which it has no state.
@@ -31,7 +33,7 @@ pub(crate) enum OffsetReset {
 }
 
 impl ShareSettings {
-    pub(super) fn of(live: &LiveConfigs, group_id: &str) -> Self {
+    pub(crate) fn of(live: &LiveConfigs, group_id: &str) -> Self {
         let image = live.image();
         let none = ConfigImage::default();
         let own = image.configs(&ConfigResource::new(ConfigResourceKind::Group, group_id)).unwrap_or(&none);
@@ -39,6 +41,7 @@ impl ShareSettings {
         let settings = GroupSettings { config: &live.config, dynamic: &dynamic, own };
         let number = |name| i64::from(settings.number(name));
         let text = |name: &str| own.get(name).or_else(|| keys::group_key(name)?.default).unwrap_or_default();
+        let duration = |name| Some(settings.long(name)).filter(|ms| *ms > 0);
         let first_ms = number(group_entity::OTTLA_SHARE_RETRY_DELAY_MS);
         let max_ms = Some(number(group_entity::OTTLA_SHARE_RETRY_DELAY_MAX_MS)).filter(|max_ms| *max_ms > 0);
         let delivery_count_limit = number(group_entity::SHARE_DELIVERY_COUNT_LIMIT);
@@ -54,6 +57,10 @@ impl ShareSettings {
                 is_ordered_by_key: text(group_entity::OTTLA_SHARE_ORDER) == "key",
                 retry_delay: (first_ms > 0)
                     .then(|| RetryDelay { first_ms, max_ms: max_ms.unwrap_or(i64::MAX) }),
+                delivery_records_max: Some(settings.number(group_entity::OTTLA_SHARE_DELIVERY_MAX_RECORDS))
+                    .filter(|max| *max > 0),
+                delivery_delay_ms: duration(group_entity::OTTLA_SHARE_DELIVERY_DELAY_MS),
+                age_ms_max: duration(group_entity::OTTLA_SHARE_RECORD_MAX_AGE_MS),
             },
             isolation: if is_committed {
                 FetchIsolation::TxnCommitted
@@ -61,6 +68,7 @@ impl ShareSettings {
                 FetchIsolation::HighWatermark
             },
             reset: OffsetReset::named(text(group_entity::SHARE_AUTO_OFFSET_RESET)),
+            is_muted: settings.long(group_entity::OTTLA_GROUP_EXPECTED_DELAY_MS) < 0,
         }
     }
 }

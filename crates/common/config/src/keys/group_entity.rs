@@ -137,4 +137,15 @@ config_keys! {
     /// Upper bound for the redelivery delay; 0 for no limit.
     OTTLA_SHARE_RETRY_DELAY_MAX_MS = "ottla.share.retry.delay.max.ms",
         int().default("0").at_least(0).per_entity().medium();
+    /// Most records that a member gets in one fetch, whatever it asks for; 0 for no limit.
+    OTTLA_SHARE_DELIVERY_MAX_RECORDS = "ottla.share.delivery.max.records",
+        int().default("0").at_least(0).per_entity().medium();
+    /// Time from a record's timestamp to its first delivery.
+    OTTLA_SHARE_DELIVERY_DELAY_MS = "ottla.share.delivery.delay.ms",
+        long().default("0").at_least(0).per_entity().medium();
+    /// Time from a record's timestamp after which it is dead-lettered or discarded instead of delivered; 0 for no limit.
+    OTTLA_SHARE_RECORD_MAX_AGE_MS = "ottla.share.record.max.age.ms",
+        long().default("0").at_least(0).per_entity().medium();
+    /// The dead letters that `ottla share redrive` has sent back. The command sets it; unset it to send them again.
+    OTTLA_SHARE_REDRIVE_POSITION = "ottla.share.redrive.position", string().default("").per_entity().low();
 }

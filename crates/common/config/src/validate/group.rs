@@ -56,6 +56,14 @@ pub fn validate_group_configs(config: &Config, overrides: &[(&str, &str)]) -> Re
             return refuse(format!("{session} must be greater than {heartbeat}"));
         }
     }
+    let (delay_key, age_key) = ("ottla.share.delivery.delay.ms", "ottla.share.record.max.age.ms");
+    if let (Some(delay), Some(age @ 1..)) = (in_force(delay_key), in_force(age_key))
+        && age <= delay
+    {
+        return refuse(format!(
+            "{age_key} is {age}, and must be greater than {delay_key}, which is {delay}: every record would expire"
+        ));
+    }
     let own = |name: &str| overrides.iter().find(|(other, _)| *other == name).map(|(_, text)| text.trim());
     let mut tags = BTreeSet::new();
     let own_tags = own("streams.rack.aware.assignment.tags").unwrap_or_default();

@@ -356,7 +356,10 @@ impl<'a> Verdicts<'a> {
     }
 
     fn is_missed(&self) -> bool {
-        self.has_expectation() || (self.life.is_missed() && !self.sample.id.starts_with(CONSOLE_GROUP_PREFIX))
+        // A queue is meant to be worked off.
+        self.has_expectation()
+            || self.sample.is_share
+            || (self.life.is_missed() && !self.sample.id.starts_with(CONSOLE_GROUP_PREFIX))
     }
 
     fn is_abandoned(&self) -> bool {

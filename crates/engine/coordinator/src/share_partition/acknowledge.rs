@@ -6,7 +6,7 @@ use model::{ApiError, ErrorCode, Offset};
 use tokio::time::Instant;
 
 use super::run::{Run, Settled, State};
-use super::{DeadLetterCause, Effect, SharePartition};
+use super::{ArchiveCause, Effect, SharePartition};
 use crate::share::StateBatch;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -151,7 +151,7 @@ impl SharePartition {
             let write = self.next_write;
             self.window.change(range, |range, run| {
                 let State::Acquired(lock) = &run.state else { return };
-                run.state = State::Settling { write, lock: lock.clone(), next };
+                run.state = State::Settling { write, lock: Some(lock.clone()), next };
                 add_batch(settled, &range, next, run.delivery_count);
             });
         }
@@ -160,10 +160,8 @@ impl SharePartition {
     fn outcome(&self, now: Instant, kind: AcknowledgeType, run: &Run) -> Settled {
         match kind {
             AcknowledgeType::Accept => Settled::Acknowledged,
-            AcknowledgeType::Reject if self.config.is_dead_lettering => {
-                Settled::Archiving(DeadLetterCause::Rejected)
-            }
-            AcknowledgeType::Gap | AcknowledgeType::Reject => Settled::Archived,
+            AcknowledgeType::Reject => self.config.archived(ArchiveCause::Rejected),
+            AcknowledgeType::Gap => Settled::Gap,
             AcknowledgeType::Release | AcknowledgeType::Renew => self.after_failure(now, run),
         }
     }
@@ -172,10 +170,8 @@ impl SharePartition {
     pub(super) fn after_failure(&self, now: Instant, run: &Run) -> Settled {
         if run.delivery_count < self.config.delivery_count_limit {
             Settled::Available { due: self.config.retry_at(now, run.delivery_count) }
-        } else if self.config.is_dead_lettering {
-            Settled::Archiving(DeadLetterCause::DeliveryCountExceeded)
         } else {
-            Settled::Archived
+            self.config.archived(ArchiveCause::DeliveryCountExceeded)
         }
     }
 }

@@ -31,6 +31,9 @@ pub struct FetchedBatch {
     /// For key ordering, each record's offset and key hash. `None` if the keys were not read, so any key may
     /// be present.
     pub keys: Option<Vec<(Offset, Option<u64>)>>,
+    /// If the group [needs ages](SharePartitionConfig::needs_ages), each record's offset and its age in milliseconds. A record without a
+    /// timestamp, or with one in the future, has the age 0.
+    pub ages_ms: Option<Vec<(Offset, i64)>>,
 }
 
 /// A member's limits for one acquisition.
@@ -73,7 +76,11 @@ impl SharePartition {
     pub fn next_read(&self, now: Instant, records_max: i32) -> Option<Range<Offset>> {
         let mut busy = BlockedKeys::new(&self.config, &self.window);
         let (mut first, mut wanted) = (None, i64::from(records_max));
-        let end = self.window.end();
+        let (end, mut last_end) = (self.window.end(), 0);
+        // Everything between the first and the last record is read and sent, and the window can span millions of finished ones.
+        let is_far = |from: i64, offset: i64| {
+            self.config.is_extended() && offset - from >= self.config.record_locks_max
+        };
         for (range, run) in self.window.within(self.window.start()..end) {
             // A delayed record with an unknown key blocks every key, so its key is read although it is not due.
             let needs_key = self.config.is_ordered_by_key && run.needs_key();
@@ -82,34 +89,47 @@ impl SharePartition {
                 continue;
             }
             let from = *first.get_or_insert(range.start);
+            if is_far(from, range.start) {
+                return Some(Offset(from)..Offset(last_end));
+            }
+            last_end = range.end;
             let count = if !needs_key && busy.claim(run.key) { 1 } else { range.end - range.start };
             if count >= wanted {
                 return Some(Offset(from)..Offset(range.start + wanted));
             }
             wanted -= count;
         }
-        let room = (self.config.record_locks_max - self.in_flight()).max(0);
+        if let Some(from) = first.filter(|from| is_far(*from, end)) {
+            return Some(Offset(from)..Offset(last_end));
+        }
+        let room = self.room().max(0);
         if first.is_none() && room == 0 {
             return None;
         }
         Some(Offset(first.unwrap_or(end))..Offset(end.saturating_add(wanted.min(room))))
     }
 
-    /// Acquires records for a member, which holds them until it acknowledges them or the lock expires.
+    /// Acquires records for a member, which holds them until it acknowledges them or the lock expires. The effect archives those
+    /// that are too old.
     pub fn acquire(
         &mut self,
         now: Instant,
         member_id: &Arc<str>,
         acquire_options: &AcquireOptions,
         fetched: &Fetched<'_>,
-    ) -> Vec<AcquiredRecords> {
+    ) -> (Vec<AcquiredRecords>, Option<Effect>) {
         // The end offset may have moved back during the read, which would leave an unread gap before these
         // batches.
         let is_late = fetched.fetch_offset > self.end_offset();
-        if acquire_options.records_max <= 0 || fetched.batches.is_empty() || is_late {
-            return Vec::new();
+        if acquire_options.records_max <= 0
+            || fetched.batches.is_empty()
+            || is_late
+            || self.lacks_ages(fetched)
+        {
+            return (Vec::new(), None);
         }
         self.add_to_window(acquire_options.mode, fetched);
+        let expired = self.apply_ages(now, fetched);
         let (picks, looked_at) = self.pick(now, acquire_options, fetched.batches);
         let deadline = self.config.lock_deadline(now);
         for pick in &picks {
@@ -123,7 +143,7 @@ impl SharePartition {
         }
         self.window.forget_new(looked_at);
         self.window.advance();
-        acquired_ranges(&picks, fetched.batches, acquire_options)
+        (acquired_ranges(&picks, fetched.batches, acquire_options), self.persist(expired))
     }
 
     /// Undoes [`Self::acquire`] for records that were never sent to the member, so that the delivery does not count.
@@ -155,7 +175,7 @@ impl SharePartition {
         if self.window.is_empty() {
             self.window.drop_before(first.first_offset.0);
         }
-        let room = self.config.record_locks_max - self.in_flight();
+        let room = self.room();
         let mut end =
             if room > 0 { self.window.end().max(first.first_offset.0) + room } else { self.window.end() };
         if mode == AcquireMode::BatchOptimized && room > 0 && !self.config.is_ordered_by_key {

@@ -1,8 +1,11 @@
-//! A group's settings: Kafka's `group.share.*` and `share.*` keys, and two Ottla extensions.
+//! A group's settings: Kafka's `group.share.*` and `share.*` keys, and Ottla's extensions.
 
 use std::time::Duration;
 
 use tokio::time::Instant;
+
+use super::ArchiveCause;
+use super::run::Settled;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SharePartitionConfig {
@@ -10,8 +13,8 @@ pub struct SharePartitionConfig {
     pub delivery_count_limit: i16,
     /// `share.record.lock.duration.ms`
     pub record_lock_duration_ms: i64,
-    /// `share.partition.max.record.locks`: the largest distance between the start and end offsets. It can be
-    /// exceeded, because a log batch is acquired as a whole.
+    /// `share.partition.max.record.locks`: the largest distance between the start and end offsets or, for an
+    /// [extended](Self::is_extended) group, the most unfinished records. It can be exceeded, because a log batch is acquired as a whole.
     pub record_locks_max: i64,
     /// Whether records that are rejected, or delivered too often, go to a dead-letter queue.
     pub is_dead_lettering: bool,
@@ -22,6 +25,12 @@ pub struct SharePartitionConfig {
     pub is_ordered_by_key: bool,
     /// With `None`, released records are available at once.
     pub retry_delay: Option<RetryDelay>,
+    /// The most records in one response. The caller applies it, because a response can have several partitions.
+    pub delivery_records_max: Option<i32>,
+    /// The age before which a record is not delivered.
+    pub delivery_delay_ms: Option<i64>,
+    /// The age from which a record is archived instead of delivered.
+    pub age_ms_max: Option<i64>,
 }
 
 impl Default for SharePartitionConfig {
@@ -34,6 +43,9 @@ impl Default for SharePartitionConfig {
             is_renewing: true,
             is_ordered_by_key: false,
             retry_delay: None,
+            delivery_records_max: None,
+            delivery_delay_ms: None,
+            age_ms_max: None,
         }
     }
 }
@@ -48,6 +60,26 @@ pub struct RetryDelay {
 }
 
 impl SharePartitionConfig {
+    /// Returns whether the group has a setting that Kafka lacks.
+    #[must_use]
+    pub fn is_extended(&self) -> bool {
+        self.is_ordered_by_key
+            || self.retry_delay.is_some()
+            || self.delivery_records_max.is_some()
+            || self.needs_ages()
+    }
+
+    /// Returns whether a record's age decides on its delivery.
+    #[must_use]
+    pub fn needs_ages(&self) -> bool {
+        self.delivery_delay_ms.is_some() || self.age_ms_max.is_some()
+    }
+
+    /// Returns the next state of a record that is never delivered again.
+    pub(super) fn archived(&self, cause: ArchiveCause) -> Settled {
+        if self.is_dead_lettering { Settled::Archiving(cause) } else { Settled::Archived(cause) }
+    }
+
     /// Returns the earliest redelivery time of a record whose delivery failed at `failed_at`. `None` if there is no delay.
     pub(super) fn retry_at(&self, failed_at: Instant, delivery_count: i16) -> Option<Instant> {
         let delay = self.retry_delay?;
@@ -61,7 +93,7 @@ impl SharePartitionConfig {
     }
 }
 
-fn after(start: Instant, ms: i64) -> Instant {
+pub(super) fn after(start: Instant, ms: i64) -> Instant {
     /// About 35 years. Keeps the addition from overflowing.
     const MS_MAX: i64 = 1 << 40;
     start + Duration::from_millis(ms.clamp(0, MS_MAX).unsigned_abs())

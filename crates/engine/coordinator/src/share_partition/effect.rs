@@ -35,17 +35,20 @@ pub struct DeadLetter {
     /// Inclusive.
     pub last_offset: Offset,
     pub delivery_count: i16,
-    pub cause: DeadLetterCause,
+    pub cause: ArchiveCause,
 }
 
+/// Why a record is dead-lettered or discarded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum DeadLetterCause {
+pub enum ArchiveCause {
     Rejected,
     DeliveryCountExceeded,
+    /// It has reached the group's maximum age.
+    Expired,
 }
 
 impl DeadLetter {
-    pub(super) fn of(batch: &StateBatch, cause: DeadLetterCause) -> Self {
+    pub(super) fn of(batch: &StateBatch, cause: ArchiveCause) -> Self {
         let StateBatch { first_offset, last_offset, delivery_count, .. } = *batch;
         Self { first_offset, last_offset, delivery_count, cause }
     }

@@ -4,7 +4,7 @@ use tokio::time::Instant;
 
 use super::acknowledge::add_batch;
 use super::run::{Settled, State};
-use super::{Effect, SharePartition};
+use super::{Effect, Fate, Outcome, SharePartition};
 
 impl SharePartition {
     /// Expires the locks and retry delays that end by `now`. This takes effect at once; the write only informs the next leader.
@@ -19,6 +19,10 @@ impl SharePartition {
                 State::Acquired(lock) if lock.deadline <= now => {
                     let next = self.after_failure(now, run);
                     ended.push((range.clone(), next));
+                    let fates = [Some(Fate::TimedOut(lock.member_id.clone())), Fate::of(next)];
+                    self.outcomes.extend(
+                        fates.into_iter().flatten().map(|fate| Outcome { offsets: range.clone(), fate }),
+                    );
                     let Settled::Available { due: Some(due) } = next else { continue };
                     due
                 }
@@ -40,7 +44,7 @@ impl SharePartition {
         for range in due_again {
             self.window.change(range, |_, run| run.state = State::AVAILABLE);
         }
-        is_more_available |= self.config.is_ordered_by_key && !ended.is_empty();
+        is_more_available |= self.config.is_extended() && !ended.is_empty();
         let mut batches = Vec::new();
         for (range, next) in ended {
             is_more_available |= next == Settled::Available { due: None };

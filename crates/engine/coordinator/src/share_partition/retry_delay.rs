@@ -13,7 +13,7 @@ use super::run::State;
 /// Consecutive records that wait for a retry.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DelayedRecords {
-    offsets: Range<i64>,
+    pub offsets: Range<i64>,
     /// Identifies the failed delivery. If the stored count differs, the group was reset or deleted, and the delay is obsolete.
     delivery_count: i16,
     /// End of the delay.
@@ -27,7 +27,11 @@ impl SharePartition {
         let runs = self.window.within(self.window.start()..self.window.end());
         let delayed = runs.filter_map(|(offsets, run)| {
             let State::Available { due: Some(due) } = run.state else { return None };
-            Some(DelayedRecords { offsets, delivery_count: run.delivery_count, due })
+            (run.delivery_count > 0).then_some(DelayedRecords {
+                offsets,
+                delivery_count: run.delivery_count,
+                due,
+            })
         });
         delayed.collect()
     }

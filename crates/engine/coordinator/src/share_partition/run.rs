@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use tokio::time::Instant;
 
-use super::DeadLetterCause;
+use super::ArchiveCause;
 use crate::share::DeliveryState;
 
 #[derive(Clone, Debug, PartialEq)]
@@ -12,24 +12,26 @@ pub(super) struct Run {
     pub(super) state: State,
     pub(super) delivery_count: i16,
     pub(super) key: Key,
+    /// Whether the delay before the first delivery has been set. A timestamp in the future would otherwise set it again and again.
+    pub(super) has_delivery_delay: bool,
 }
 
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum State {
     Available {
-        /// End of the retry delay, if there is one.
+        /// End of the delay before a retry or the first delivery, if there is one.
         due: Option<Instant>,
     },
     Acquired(Lock),
-    /// The member has acknowledged the records, and the state write is pending.
+    /// The member has acknowledged the records, or they have expired, and the state write is pending.
     Settling {
         write: u64,
-        /// Restored if the write fails.
-        lock: Lock,
+        /// Restored if the write fails. Expired records have none.
+        lock: Option<Lock>,
         next: Settled,
     },
     /// Being written to the dead-letter queue.
-    Archiving(DeadLetterCause),
+    Archiving(ArchiveCause),
     /// Acknowledged or archived.
     Done,
 }
@@ -43,10 +45,14 @@ pub(super) struct Lock {
 /// The next state of an acquired record.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) enum Settled {
-    Available { due: Option<Instant> },
+    Available {
+        due: Option<Instant>,
+    },
     Acknowledged,
-    Archiving(DeadLetterCause),
-    Archived,
+    Archiving(ArchiveCause),
+    Archived(ArchiveCause),
+    /// The member has found no record.
+    Gap,
 }
 
 /// The key of a run's records, for key ordering.
@@ -60,10 +66,12 @@ pub(super) enum Key {
 
 impl Run {
     /// Records with no known delivery.
-    pub(super) const NEW: Self = Self { state: State::AVAILABLE, delivery_count: 0, key: Key::Unknown };
+    pub(super) const NEW: Self =
+        Self { state: State::AVAILABLE, delivery_count: 0, key: Key::Unknown, has_delivery_delay: false };
 
     /// Completed records. The other fields are reset, so that adjacent runs merge.
-    pub(super) const DONE: Self = Self { state: State::Done, delivery_count: 0, key: Key::Unknown };
+    pub(super) const DONE: Self =
+        Self { state: State::Done, delivery_count: 0, key: Key::Unknown, has_delivery_delay: false };
 
     pub(super) fn become_state(&mut self, state: State) {
         if state == State::Done {
@@ -90,7 +98,8 @@ impl Run {
     pub(super) fn is_complete(&self) -> bool {
         matches!(
             self.state,
-            State::Done | State::Settling { next: Settled::Acknowledged | Settled::Archived, .. }
+            State::Done
+                | State::Settling { next: Settled::Acknowledged | Settled::Archived(_) | Settled::Gap, .. }
         )
     }
 }
@@ -104,7 +113,7 @@ impl From<Settled> for State {
         match settled {
             Settled::Available { due } => Self::Available { due },
             Settled::Archiving(cause) => Self::Archiving(cause),
-            Settled::Acknowledged | Settled::Archived => Self::Done,
+            Settled::Acknowledged | Settled::Archived(_) | Settled::Gap => Self::Done,
         }
     }
 }
@@ -115,7 +124,7 @@ impl From<Settled> for DeliveryState {
             Settled::Available { .. } => Self::Available,
             Settled::Acknowledged => Self::Acknowledged,
             Settled::Archiving(_) => Self::Archiving,
-            Settled::Archived => Self::Archived,
+            Settled::Archived(_) | Settled::Gap => Self::Archived,
         }
     }
 }

@@ -4,6 +4,8 @@ mod acknowledging;
 mod acquiring;
 mod beyond_kafka;
 mod histories;
+mod ledger;
+mod long_waits;
 mod retry_delay;
 mod taking_over;
 mod timing_out;
@@ -68,7 +70,9 @@ impl Reader {
         let fetched: Vec<FetchedBatch> =
             log.iter().filter(|batch| batch.last_offset >= fetch_offset).cloned().collect();
         let fetched = Fetched { fetch_offset, batches: &fetched };
-        let records = self.partition.acquire(self.now, &Arc::from(member), &acquire_options, &fetched);
+        let (records, expiry) =
+            self.partition.acquire(self.now, &Arc::from(member), &acquire_options, &fetched);
+        assert_eq!(expiry, None);
         self.partition.check();
         as_tuples(&records)
     }

@@ -42,7 +42,7 @@ impl Window {
         let mut runs = self.runs.range(begin..range.end.max(begin)).peekable();
         std::iter::from_fn(move || {
             let (first, run) = runs.next()?;
-            let end = runs.peek().map_or(self.end_of(*first), |(next, _)| **next);
+            let end = runs.peek().map_or_else(|| self.end_of(*first), |(next, _)| **next);
             Some(((*first).max(range.start)..end.min(range.end), run))
         })
         .filter(|(range, _)| !range.is_empty())
@@ -51,6 +51,17 @@ impl Window {
     /// Returns the range of the run that begins at `first`.
     pub(super) fn run_at(&self, first: i64) -> Option<Range<i64>> {
         self.runs.contains_key(&first).then(|| first..self.end_of(first))
+    }
+
+    /// Returns the range of the finished run that contains `offset`.
+    pub(super) fn done_around(&self, offset: i64) -> Option<Range<i64>> {
+        let (first, run) = self.runs.range(..=offset).next_back()?;
+        (run.state == State::Done && offset < self.end).then(|| *first..self.end_of(*first))
+    }
+
+    pub(super) fn unfinished(&self) -> i64 {
+        let unfinished = self.within(self.start..self.end).filter(|(_, run)| run.state != State::Done);
+        unfinished.map(|(range, _)| range.end - range.start).sum()
     }
 
     fn end_of(&self, first: i64) -> i64 {

@@ -1,9 +1,10 @@
 //! Applies the results of state writes and dead-letter copies.
 
+use model::Offset;
 use tokio::time::Instant;
 
 use super::run::{Settled, State};
-use super::{DeadLetter, Effect, SharePartition, StateWrite};
+use super::{DeadLetter, Effect, Fate, Outcome, SharePartition, StateWrite};
 use crate::share::DeliveryState;
 
 impl SharePartition {
@@ -12,13 +13,13 @@ impl SharePartition {
         let (mut dead_letters, mut deadline, mut is_more_available) = (Vec::new(), None, false);
         for batch in &write.batches {
             let range = batch.first_offset.0..batch.last_offset.0 + 1;
-            self.window.change(range, |_, run| {
+            self.window.change(range, |offsets, run| {
                 let State::Settling { write: id, lock, next } = &run.state else { return };
                 if *id != write.id {
                     return;
                 }
                 let due = match next {
-                    _ if !is_written => Some(lock.deadline),
+                    _ if !is_written => lock.as_ref().map(|lock| lock.deadline),
                     Settled::Available { due } => {
                         is_more_available = true;
                         *due
@@ -28,7 +29,12 @@ impl SharePartition {
                 if let Some(due) = due {
                     deadline = Some(deadline.map_or(due, |deadline: Instant| deadline.min(due)));
                 }
-                let state = if is_written { (*next).into() } else { State::Acquired(lock.clone()) };
+                let state = if is_written {
+                    self.outcomes.extend(Fate::of(*next).map(|fate| Outcome { offsets, fate }));
+                    (*next).into()
+                } else {
+                    lock.clone().map_or(State::AVAILABLE, State::Acquired)
+                };
                 run.become_state(state);
             });
             if batch.state == DeliveryState::Archiving {
@@ -50,26 +56,30 @@ impl SharePartition {
         }
         let start = self.window.start();
         self.window.advance();
-        // With key ordering, the next record of a key may have become available.
-        let is_key_free = is_written && self.config.is_ordered_by_key && !write.batches.is_empty();
-        if is_more_available || is_key_free || self.window.start() > start {
+        // The window may have room, or the next record of a key may have become available.
+        let may_have_freed = is_written && self.config.is_extended() && !write.batches.is_empty();
+        if is_more_available || may_have_freed || self.window.start() > start {
             dead_letters.push(Effect::Wake);
         }
         dead_letters
     }
 
-    /// Archives records after their dead-letter copy, whether or not it succeeded.
-    pub fn dead_lettered(&mut self, dead_letter: &DeadLetter) -> Vec<Effect> {
-        let range = dead_letter.first_offset.0..dead_letter.last_offset.0 + 1;
-        self.window.change(range, |_, run| {
-            if matches!(run.state, State::Archiving(_)) {
-                run.become_state(State::Done);
-            }
-        });
+    /// Archives records after their dead-letter copy. The letters from `written_end` on were dropped.
+    pub fn dead_lettered(&mut self, dead_letter: &DeadLetter, written_end: Offset) -> Vec<Effect> {
+        let written = (dead_letter.first_offset.0..written_end.0, Fate::DeadLettered(dead_letter.cause));
+        let dropped = (written_end.0..dead_letter.last_offset.0 + 1, Fate::LetterDropped(dead_letter.cause));
+        for (range, fate) in [written, dropped] {
+            self.window.change(range, |offsets, run| {
+                if matches!(run.state, State::Archiving(_)) {
+                    run.become_state(State::Done);
+                    self.outcomes.push(Outcome { offsets, fate: fate.clone() });
+                }
+            });
+        }
         let mut effects: Vec<Effect> = self.persist(vec![dead_letter.archived()]).into_iter().collect();
         let start = self.window.start();
         self.window.advance();
-        if self.window.start() > start {
+        if self.config.is_extended() || self.window.start() > start {
             effects.push(Effect::Wake);
         }
         effects

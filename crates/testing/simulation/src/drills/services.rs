@@ -1,19 +1,17 @@
-//! Drills for the alerts about mirrors, tables, schemas and dead letters.
+//! Drills for the alerts about mirrors, tables and schemas.
 
 use std::path::Path;
 use std::time::Duration;
 
-use client::admin::configs::ResourceKind::{Group, Topic};
+use client::admin::configs::ResourceKind::Topic;
 use client::admin::mirrors::{self, Action, Change, Connection};
 use client::admin::topics::{self, NewTopic};
 use client::schema_registry::Definition;
-use client::share::Acknowledgement::Reject;
-use client::{SchemaRegistry, ShareConsumer};
+use client::SchemaRegistry;
 use findings::checks::*;
 use model::BatchBuilder;
-use tokio::time::sleep;
 
-use super::{Drill, beside};
+use super::Drill;
 use crate::clients::{Client, connect};
 use crate::nodes::Node;
 use crate::object_store::Refusal;
@@ -123,28 +121,4 @@ pub(super) async fn registry(drill: &Drill) {
     drill.fire(17, &[SCHEMAS_MALFORMED], &[]).await;
     write(None).await;
     drill.clear(2).await;
-}
-
-pub(super) async fn dead_letters(drill: &Drill) {
-    drill.start(&[]).await;
-    drill.create("jobs", &[1], &[]).await;
-    drill.write("jobs", 1).await;
-    drill.stay_quiet(1).await;
-    let group = [("share.auto.offset.reset", "earliest"), ("errors.deadletterqueue.topic.name", "dlq.jobs")];
-    drill.create("dlq.jobs", &[1], &[]).await;
-    drill.set(Group, "workers", &group).await;
-    let reject = async {
-        let mut worker =
-            ShareConsumer::join(connect(&[1], Duration::from_secs(30)), "workers", vec!["jobs".to_owned()]);
-        loop {
-            for job in Box::pin(worker.next(1)).await.unwrap() {
-                worker.acknowledge(&job.topic, job.partition, job.offset, Reject);
-            }
-            worker.commit().await.unwrap();
-            sleep(Duration::from_secs(2)).await;
-        }
-    };
-    beside(reject, drill.fire(7, &[DEAD_LETTER_TOPIC, DEAD_LETTERS_DROPPED], &[])).await;
-    drill.set(Topic, "dlq.jobs", &[("errors.deadletterqueue.group.enable", "true")]).await;
-    drill.clear(5).await;
 }

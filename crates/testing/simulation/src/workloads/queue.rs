@@ -1,4 +1,4 @@
-//! A share group with a dead-letter topic. Every record is delivered, none is completed twice, and each rejected one has its letter.
+//! A share group with a dead-letter topic. Every record is delivered unless it expires, none is completed twice, and each rejected one has its letter.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -36,10 +36,15 @@ struct Progress {
 pub(super) async fn prepare(world: Rc<World>) -> Workload {
     let ledger = world.create_ledger("jobs", Policy::KeepAll, Settings::new()).await;
     world.create_topic(DEAD_LETTERS, 1, settings(&[("errors.deadletterqueue.group.enable", "true")])).await;
+    let age_ms_max = pick(&["0", "0", "8000"]);
     let changes = settings(&[
         ("share.auto.offset.reset", "earliest"),
         ("ottla.share.order", pick(&["none", "none", "key"])),
         ("ottla.share.retry.delay.ms", pick(&["0", "0", "200"])),
+        ("ottla.share.delivery.max.records", pick(&["0", "0", "3"])),
+        ("ottla.share.delivery.delay.ms", pick(&["0", "0", "1500"])),
+        ("ottla.share.record.max.age.ms", age_ms_max),
+        ("share.partition.max.record.locks", pick(&["100", "2000"])),
         ("errors.deadletterqueue.topic.name", DEAD_LETTERS),
         ("errors.deadletterqueue.copy.record.enable", "true"),
     ]);
@@ -50,7 +55,11 @@ pub(super) async fn prepare(world: Rc<World>) -> Workload {
         let progress = Progress::default();
         let complete = async {
             write_and_read(&world, &ledger).await;
-            receive_all(&ledger, GROUP, &progress.received).await;
+            if age_ms_max == "0" {
+                receive_all(&ledger, GROUP, &progress.received).await;
+            } else {
+                eventually("expired jobs", async || check_expired(&world, &ledger, &progress).await).await;
+            }
             complete_last_job(&world, &ledger, &progress).await;
         };
         tokio::select! {
@@ -120,7 +129,8 @@ async fn work(member: &mut ShareConsumer, ledger: &Ledger, progress: &Progress) 
     Ok(())
 }
 
-async fn check_letters(world: &World, progress: &Progress) -> Result<(), String> {
+/// Returns the position and id of the job of each letter.
+async fn letters(world: &World) -> Result<BTreeSet<(Position, Option<u64>)>, String> {
     let read = async {
         let cluster = world.client().cluster();
         let end = offsets::list(&cluster, &[Wanted::new(DEAD_LETTERS, 0, OffsetSpec::Latest)], false)
@@ -139,7 +149,27 @@ async fn check_letters(world: &World, progress: &Progress) -> Result<(), String>
         }
         Ok::<_, ClientError>(letters)
     };
-    let letters = read.await.map_err(|error| error.to_string())?;
+    read.await.map_err(|error| error.to_string())
+}
+
+/// A job that no worker has received must have a letter. The log must explain one that is missing or names no job.
+async fn check_expired(world: &World, ledger: &Ledger, progress: &Progress) -> Result<(), String> {
+    let letters = letters(world).await?;
+    let lettered: BTreeSet<u64> = letters.iter().filter_map(|(_, id)| *id).collect();
+    let received = progress.received.borrow();
+    let missing: Vec<u64> = ledger.placed_ids().difference(&received).copied().filter(|id| !lettered.contains(id)).collect();
+    let dropped_in = |line: &String| {
+        let offset = |name| history::field(line, name).parse::<usize>().unwrap();
+        offset("last") + 1 - offset("first")
+    };
+    let dropped: usize = history::lines_with("failed to write dead letters").iter().map(dropped_in).sum();
+    let is_copy_failing = !history::lines_with("failed to copy records to a dead-letter queue").is_empty();
+    let uncopied = letters.iter().filter(|(_, id)| id.is_none() && is_copy_failing).count();
+    if missing.len() > dropped + uncopied { Err(format!("the jobs {missing:?} were not received, and have no letter")) } else { Ok(()) }
+}
+
+async fn check_letters(world: &World, progress: &Progress) -> Result<(), String> {
+    let letters = letters(world).await?;
     // Letters are dropped if their topic is unavailable for long, and have no key if the record cannot be read.
     let dropped = history::lines_with("failed to write dead letters");
     let uncopied = history::lines_with("failed to copy records to a dead-letter queue");

@@ -2,17 +2,22 @@
 
 use std::collections::BTreeMap;
 
+use futures_util::future::join_all;
+use health::evidence::{Brokers, Jobs};
 use model::BrokerId;
 use protocol::messages::describe_share_group_offsets::DescribeShareGroupOffsetsResponseGroup;
 use protocol::messages::share_group_describe::{DescribedGroup, Member, ShareGroupDescribeRequest};
 use serde_json::{Value, json};
 
 use crate::answer::{Failure, Page};
-use crate::ask::each;
+use crate::ask::{BROKER_TIMEOUT, each};
 use crate::lag::{Listed, SHARE, groups, share_offsets};
-use crate::missing::Missing;
+use crate::missing::{self, Missing};
 use crate::topology::Topology;
 use crate::user::User;
+
+/// The number of groups whose jobs are requested at a time.
+const GROUPS_AT_ONCE: usize = 8;
 
 pub(crate) async fn page(user: &User) -> Result<Page, Failure> {
     let mut missing = Missing::default();
@@ -32,24 +37,54 @@ pub(crate) async fn page(user: &User) -> Result<Page, Failure> {
     };
     let described = each(user, coordinators.iter().map(describe).collect(), &mut missing).await;
     let offsets = share_offsets(user, &listed, &mut missing).await;
-    let positions: BTreeMap<&str, _> = offsets.iter().map(|group| (&*group.group_id, group)).collect();
+    let brokers = Brokers { cluster: &user.cluster, ids: &topology.brokers, timeout: BROKER_TIMEOUT };
+    let jobs = jobs(brokers, &offsets, &mut missing).await;
+    let positions: BTreeMap<&str, _> =
+        offsets.iter().zip(&jobs).map(|found| (&*found.0.group_id, found)).collect();
     let described = described.into_iter().flat_map(|(_, response)| response.groups);
     let rows = described.map(|group| to_json(&group, positions.get(&*group.group_id).copied()));
     let body = json!({ "share_groups": rows.collect::<Value>() });
     Ok(Page::new(body, user.ottla_command("share describe"), missing))
 }
 
-fn to_json(group: &DescribedGroup, offsets: Option<&DescribeShareGroupOffsetsResponseGroup>) -> Value {
-    let topics = offsets.map(|offsets| &*offsets.topics).unwrap_or_default();
-    let positions: Vec<Value> = topics
-        .iter()
-        .flat_map(|topic| {
-            topic.partitions.iter().map(|partition| {
+/// Returns the jobs of each group, in order. A broker that has failed is not asked again.
+async fn jobs(
+    brokers: Brokers<'_>,
+    groups: &[DescribeShareGroupOffsetsResponseGroup],
+    missing: &mut Missing,
+) -> Vec<Jobs> {
+    let mut all = Vec::new();
+    for chunk in groups.chunks(GROUPS_AT_ONCE) {
+        let ids: Vec<_> = brokers.ids.iter().copied().filter(|id| !missing.has_broker(*id)).collect();
+        let mut requests = Vec::new();
+        for group in chunk {
+            requests.push(jobs_of(Brokers { ids: &ids, ..brokers }, group));
+        }
+        for mut jobs in join_all(requests).await {
+            jobs.errors.drain(..).for_each(|(broker, error)| missing.add(missing::name(broker), error));
+            all.push(jobs);
+        }
+    }
+    all
+}
+
+async fn jobs_of(brokers: Brokers<'_>, group: &DescribeShareGroupOffsetsResponseGroup) -> Jobs {
+    let topics: Vec<&str> = group.topics.iter().map(|topic| &*topic.topic_name).collect();
+    brokers.jobs(&group.group_id, &topics).await
+}
+
+fn to_json(group: &DescribedGroup, found: Option<(&DescribeShareGroupOffsetsResponseGroup, &Jobs)>) -> Value {
+    let mut positions = Vec::new();
+    if let Some((offsets, jobs)) = found {
+        for topic in &offsets.topics {
+            for partition in &topic.partitions {
                 let lag = (partition.lag >= 0).then_some(partition.lag);
-                json!({ "topic": &*topic.topic_name, "partition": partition.partition_index, "start": partition.start_offset, "lag": lag })
-            })
-        })
-        .collect();
+                let mut item = json!({ "topic": &*topic.topic_name, "partition": partition.partition_index, "start": partition.start_offset, "lag": lag });
+                jobs.add_to(&mut item, &topic.topic_name, partition.partition_index);
+                positions.push(item);
+            }
+        }
+    }
     let lag: i64 = positions.iter().filter_map(|position| position["lag"].as_i64()).sum();
     json!({
         "id": &*group.group_id,

@@ -114,6 +114,9 @@ impl<'a> Rules<'a> {
     /// Makes the finding a note if a harmless cause fits, and names the setting that declares a delay as intended.
     fn with_delay_setting(&self, finding: Finding, partition: &Partition) -> Finding {
         let advice = match self.group.expected_delay {
+            ExpectedDelay::Ms(ms) if self.group.is_share => {
+                format!("Its settings allow a delay of {}.", span_ms(ms))
+            }
             ExpectedDelay::Ms(ms) => format!("Its {EXPECTED_DELAY} allows {}.", span_ms(ms)),
             _ if partition.is_note => {
                 let resource = shell::quote(&format!("group:{}", self.group.id));

@@ -53,7 +53,7 @@ pub(super) enum Found {
 
 impl Default for Limits {
     fn default() -> Self {
-        let acquire_options = acquire_options(&ShareFetchRequest::default());
+        let acquire_options = acquire_options(&ShareFetchRequest::default(), None);
         Self { acquire_options, bytes_max: 0, bytes_min: 0, may_wait: false }
     }
 }
@@ -69,7 +69,10 @@ impl PendingFetch {
             member_id: Arc::clone(&member.member_id),
             session: Arc::clone(&member.session),
             limits: Limits {
-                acquire_options: acquire_options(request),
+                acquire_options: acquire_options(
+                    request,
+                    member.group.settings().partition.delivery_records_max,
+                ),
                 bytes_max,
                 bytes_min: clamp::limit(request.min_bytes).min(bytes_max),
                 may_wait: request.max_wait_ms > 0,

@@ -37,6 +37,7 @@ impl Delivery {
                 counters.acquired.add(count);
                 if records.delivery_count > 1 {
                     counters.redelivered.add(count);
+                    partition.account.entries.lock().retried += count;
                 }
             }
         }

@@ -14,7 +14,7 @@ use storage::log::LogSlice;
 use tokio::time::Instant;
 
 use super::delivery::Delivery;
-use super::log_read::ScannedBatches;
+use super::log_read::{Details, ScannedBatches};
 use super::{GroupPartition, State};
 
 /// Most log reads before a fetch yields to others. A read can be fruitless because another member was faster,
@@ -145,7 +145,9 @@ impl GroupPartition {
             State::Open(open) => open.core.first_unknown_key(),
             _ => range.start,
         });
-        Ok(ScannedBatches::scan(read, range.end, settings.isolation, keys_from, &self.hasher))
+        let ages_at = settings.partition.needs_ages().then(clock::now);
+        let details = Details { keys_from, hasher: &self.hasher, ages_at };
+        Ok(ScannedBatches::scan(read, range.end, settings.isolation, &details))
     }
 
     fn take(
@@ -159,7 +161,11 @@ impl GroupPartition {
         let State::Open(open) = &mut *state else { return None };
         let fetched = Fetched { fetch_offset, batches: &found.batches };
         let before = found.batches.iter().any(|batch| batch.is_skipped).then(|| open.core.completed());
-        let acquired = open.core.acquire(now, requested.member_id, &requested.acquire_options, &fetched);
+        // A delay must not count from a time before the ages were taken.
+        let now = if found.has_ages { Instant::now() } else { now };
+        let (acquired, expiry) =
+            open.core.acquire(now, requested.member_id, &requested.acquire_options, &fetched);
+        self.apply_effects(open, Vec::from_iter(expiry), None);
         if acquired.is_empty() {
             if before.is_some_and(|before| open.core.completed() > before) {
                 let write = open.core.progress();
@@ -167,7 +173,6 @@ impl GroupPartition {
             }
             return None;
         }
-        self.set_timer(open);
         let is_more_available = open.core.next_read(now, 1).is_some_and(|next| next.start < found.end);
         drop(state);
         if is_more_available {
@@ -186,6 +191,7 @@ impl GroupPartition {
             && let State::Open(open) = &mut *serving::lock(&self.state)
         {
             open.core.log_start_moved(*log_start_offset);
+            self.count_outcomes(open);
             return true;
         }
         false

@@ -15,6 +15,7 @@ use tokio::time::Instant;
 
 use super::writing::{Writes, to_member_error};
 use super::{GroupPartition, Open, State};
+use crate::share_partitions::accounts::Entries;
 use crate::share_partitions::settings::OffsetReset;
 
 /// Longest wait for written records to be flushed and committed.
@@ -56,6 +57,8 @@ impl GroupPartition {
         let start_offset = match state.start_offset {
             Some(start_offset) => start_offset,
             None => {
+                // The account may be that of a deleted group with the same name.
+                *self.account.entries.lock() = Entries::default();
                 let start_offset = self.first_offset(self.group.settings().reset).await?;
                 // Persist the start offset, so that the next leader does not start later if nothing has been
                 // acknowledged by then.

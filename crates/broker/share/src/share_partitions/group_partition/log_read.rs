@@ -1,12 +1,12 @@
 //! Scans the batches that a share fetch has read, and records their positions in the file slice.
 
-use std::hash::BuildHasher;
+use std::hash::BuildHasher as _;
 use std::io;
 use std::ops::ControlFlow;
 
 use coordinator::share_partition::{AcquiredRecords, FetchedBatch};
-use model::Offset;
-use model::batch::BatchHeader;
+use model::batch::{BatchHeader, TimestampType};
+use model::{Millis, Offset};
 use replication::{FetchIsolation, PartitionRead};
 use storage::AbortedTxn;
 use storage::log::LogSlice;
@@ -19,19 +19,28 @@ pub(super) struct ScannedBatches {
     pub(super) batches: Vec<FetchedBatch>,
     /// End of the records that are visible to the group.
     pub(super) end: Offset,
+    pub(super) has_ages: bool,
     /// Where each batch begins in the slice, and where the last one ends.
     positions: Vec<usize>,
 }
 
+/// What a group's settings need to know of each record. Reading it means decompressing the batch.
+pub(super) struct Details<'a> {
+    /// The keys are hashed in the batches that end at or after this offset.
+    pub(super) keys_from: Option<Offset>,
+    pub(super) hasher: &'a foldhash::fast::RandomState,
+    /// The time at which the ages are taken.
+    pub(super) ages_at: Option<Millis>,
+}
+
 impl ScannedBatches {
-    /// Scans the batches at the front of `read`, up to the one that holds the record before `until`. With `keys_from`, hashes the keys
-    /// of the batches that end at or after that offset. Returns `None` if nothing was read.
+    /// Scans the batches at the front of `read`, up to the one that holds the record before `until`.
+    /// Returns `None` if nothing was read.
     pub(super) fn scan(
         read: PartitionRead,
         until: Offset,
         isolation: FetchIsolation,
-        keys_from: Option<Offset>,
-        hasher: &impl BuildHasher,
+        details: &Details<'_>,
     ) -> io::Result<Option<Self>> {
         let Some(slice) = read.slice else { return Ok(None) };
         let is_committed = isolation == FetchIsolation::TxnCommitted;
@@ -47,20 +56,22 @@ impl ScannedBatches {
                     || header.records_count == 0
                     || is_aborted(header, aborted),
                 keys: None,
+                ages_ms: None,
             });
             positions.push(position + header.size());
-            if keys_from.is_some_and(|from| header.last_offset() >= from) {
+            if details.ages_at.is_some() || details.keys_from.is_some_and(|from| header.last_offset() >= from)
+            {
                 with_records.push(*header);
             }
             if header.next_offset() < until { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
         })?;
-        let mut found = Self { slice, batches, end, positions };
-        found.read_keys(&with_records, hasher)?;
+        let mut found = Self { slice, batches, end, has_ages: details.ages_at.is_some(), positions };
+        found.read_details(&with_records, details)?;
         Ok(Some(found))
     }
 
-    /// Hashes the keys of the last batches, whose `headers` are given.
-    fn read_keys(&mut self, headers: &[BatchHeader], hasher: &impl BuildHasher) -> io::Result<()> {
+    /// Reads the records of the last batches, whose `headers` are given.
+    fn read_details(&mut self, headers: &[BatchHeader], details: &Details<'_>) -> io::Result<()> {
         let mut bytes = Vec::new();
         let skipped = self.batches.len() - headers.len();
         let batches = self.batches.iter_mut().zip(self.positions.windows(2)).skip(skipped);
@@ -70,7 +81,9 @@ impl ScannedBatches {
             }
             bytes.clear();
             self.slice.part(bounds[0]..bounds[1]).read_to(&mut bytes)?;
-            batch.keys = Some(keys(header, &bytes, hasher)?);
+            details
+                .read(header, &bytes, batch)
+                .map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))?;
         }
         Ok(())
     }
@@ -95,19 +108,32 @@ fn is_aborted(header: &BatchHeader, aborted: &[AbortedTxn]) -> bool {
         })
 }
 
-/// Returns each record's offset, and a hash of its key if it has one.
-fn keys(
-    header: &BatchHeader,
-    batch: &[u8],
-    hasher: &impl BuildHasher,
-) -> io::Result<Vec<(Offset, Option<u64>)>> {
-    let keys = with_records(header, batch, |records| {
-        let keys = records.map(|record| {
-            let record = record.map_err(|error| error.to_string())?;
-            let offset = Offset(header.base_offset.0.saturating_add(i64::from(record.offset_delta)));
-            Ok((offset, record.key.map(|key| hasher.hash_one(key))))
-        });
-        keys.collect()
-    });
-    keys.map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))
+impl Details<'_> {
+    fn read(&self, header: &BatchHeader, bytes: &[u8], batch: &mut FetchedBatch) -> Result<(), String> {
+        with_records(header, bytes, |records| {
+            let (mut keys, mut ages_ms) = (Vec::new(), Vec::new());
+            for record in records {
+                let record = record.map_err(|error| error.to_string())?;
+                let offset = Offset(header.base_offset.0.saturating_add(i64::from(record.offset_delta)));
+                if self.keys_from.is_some() {
+                    keys.push((offset, record.key.map(|key| self.hasher.hash_one(key))));
+                }
+                if let Some(now) = self.ages_at {
+                    let timestamp = match header.attributes.timestamp_type() {
+                        TimestampType::LogAppendTime => header.max_timestamp,
+                        TimestampType::CreateTime => {
+                            header.base_timestamp.saturating_add(record.timestamp_delta)
+                        }
+                    };
+                    ages_ms.push((
+                        offset,
+                        if timestamp < 0 { 0 } else { now.0.saturating_sub(timestamp).max(0) },
+                    ));
+                }
+            }
+            batch.keys = self.keys_from.map(|_| keys);
+            batch.ages_ms = self.ages_at.map(|_| ages_ms);
+            Ok(())
+        })
+    }
 }

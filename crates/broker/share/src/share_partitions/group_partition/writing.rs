@@ -3,9 +3,9 @@
 
 use std::sync::Arc;
 
-use coordinator::share::{DeliveryState, StateBatch, WriteState, combine};
+use coordinator::share::{WriteState, combine};
 use coordinator::share_partition::{DeadLetter, StateWrite};
-use model::{ApiError, ErrorCode, clamp};
+use model::{ApiError, ErrorCode};
 use storage::fs::serving;
 use tokio::sync::oneshot;
 
@@ -13,7 +13,7 @@ use super::{GroupPartition, Open, State};
 
 #[derive(Debug, Default)]
 pub(super) struct Writes {
-    /// Bounded by the in-flight records, because each write but the last covers records that were acquired earlier.
+    /// Bounded by the in-flight records, because each write but the last covers records that are settling.
     next: Vec<Queued>,
     /// Whether a task is writing. It checks `next` again afterwards.
     is_writing: bool,
@@ -94,9 +94,6 @@ impl GroupPartition {
             for Queued { write, .. } in queued {
                 let effects = open.core.written(&write, written.is_ok());
                 self.apply_effects(open, effects, None);
-                if written.is_ok() {
-                    self.count(&write.batches);
-                }
             }
         }
         for reply in replies {
@@ -105,27 +102,16 @@ impl GroupPartition {
         }
     }
 
-    fn count(&self, batches: &[StateBatch]) {
-        let counters = &self.group.counters;
-        for batch in batches {
-            let counter = match batch.state {
-                DeliveryState::Acknowledged => &counters.acknowledged,
-                DeliveryState::Archived => &counters.archived,
-                DeliveryState::Available | DeliveryState::Archiving => continue,
-            };
-            counter.add(clamp::unsigned(batch.last_offset.0 - batch.first_offset.0 + 1));
-        }
-    }
-
     /// Sends dead letters, then archives their records whether or not the letters were written.
     pub(super) async fn send_dead_letter(&self, dead_letter: DeadLetter) {
-        self.host
+        let written_end = self
+            .host
             .dead_letters
             .send(&self.group.id, self.partition.id(), &dead_letter, &|| self.is_closed())
             .await;
         if let State::Open(open) = &mut *serving::lock(&self.state) {
             open.letters = open.letters.saturating_sub(1);
-            let effects = open.core.dead_lettered(&dead_letter);
+            let effects = open.core.dead_lettered(&dead_letter, written_end);
             self.apply_effects(open, effects, None);
         }
     }

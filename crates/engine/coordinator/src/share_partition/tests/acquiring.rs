@@ -68,7 +68,7 @@ fn stale_fetch_result_is_not_acquired() {
     let mut reader = reader(SharePartitionConfig::default());
     let read_late = batches(&[(20, 29)]);
     let fetched = Fetched { fetch_offset: Offset(20), batches: &read_late };
-    assert_eq!(reader.partition.acquire(reader.now, &Arc::from("a"), &record_limit(9), &fetched), []);
+    assert_eq!(reader.partition.acquire(reader.now, &Arc::from("a"), &record_limit(9), &fetched).0, []);
     assert_eq!(reader.offsets(), (0, 0), "nothing is skipped");
 }
 

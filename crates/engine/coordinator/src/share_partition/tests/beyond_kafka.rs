@@ -15,6 +15,7 @@ fn keyed(first: i64, keys: &str) -> FetchedBatch {
         last_offset: Offset(first + i64::try_from(keys.len()).unwrap() - 1),
         is_skipped: false,
         keys: Some(keys_of.collect()),
+        ages_ms: None,
     }
 }
 

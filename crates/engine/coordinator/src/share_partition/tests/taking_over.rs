@@ -1,5 +1,5 @@
 use super::*;
-use crate::share_partition::{DeadLetter, DeadLetterCause};
+use crate::share_partition::{ArchiveCause, DeadLetter};
 
 fn load(batches: &[StateBatch]) -> (Reader, Vec<Effect>) {
     let config = SharePartitionConfig { is_dead_lettering: true, ..SharePartitionConfig::default() };
@@ -54,12 +54,12 @@ fn rejected_record_completes_once_dead_lettered() {
         first_offset: Offset(10),
         last_offset: Offset(11),
         delivery_count: 1,
-        cause: DeadLetterCause::Rejected,
+        cause: ArchiveCause::Rejected,
     };
     assert_eq!(dead_letter, expected);
     // A new leader sends them there again.
     assert_eq!(load(&written).1, [Effect::DeadLetter(dead_letter)]);
-    let effects = reader.partition.dead_lettered(&dead_letter);
+    let effects = reader.partition.dead_lettered(&dead_letter, Offset(dead_letter.last_offset.0 + 1));
     assert_eq!(reader.write(effects).0, [state(10, 11, DeliveryState::Archived, 1)]);
     assert_eq!(reader.offsets(), (20, 20));
 }
@@ -73,13 +73,13 @@ fn a_record_that_was_delivered_too_often_goes_to_the_dead_letter_queue() {
     assert_eq!(written, [state(10, 10, DeliveryState::Archiving, 5)]);
     assert!(matches!(
         effects[..],
-        [Effect::DeadLetter(DeadLetter { cause: DeadLetterCause::DeliveryCountExceeded, .. })]
+        [Effect::DeadLetter(DeadLetter { cause: ArchiveCause::DeliveryCountExceeded, .. })]
     ));
 }
 
 #[test]
 fn a_new_leader_infers_the_cause_of_a_dead_letter_from_its_delivery_count() {
-    for (count, expected) in [(4, DeadLetterCause::Rejected), (5, DeadLetterCause::DeliveryCountExceeded)] {
+    for (count, expected) in [(4, ArchiveCause::Rejected), (5, ArchiveCause::DeliveryCountExceeded)] {
         let (mut reader, effects) = load(&[state(10, 10, DeliveryState::Archiving, count)]);
         assert!(
             matches!(effects[..], [Effect::DeadLetter(letter)] if letter.cause == expected),

@@ -49,6 +49,9 @@ fn a_copied_dead_letter_wakes_if_it_frees_a_lock() {
     for (offset, wakes) in [(1, false), (0, true)] {
         let effects = effects_of(&mut reader, offset, AcknowledgeType::Reject);
         let [Effect::DeadLetter(letter)] = effects[..] else { panic!("{effects:?}") };
-        assert_eq!(reader.partition.dead_lettered(&letter).contains(&Effect::Wake), wakes);
+        assert_eq!(
+            reader.partition.dead_lettered(&letter, Offset(offset + 1)).contains(&Effect::Wake),
+            wakes
+        );
     }
 }

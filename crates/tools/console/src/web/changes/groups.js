@@ -1,4 +1,4 @@
-// The buttons that delete a group and abort a transaction.
+// The buttons that delete a group, send its dead letters back, and abort a transaction.
 
 import { review } from '/assets/changes/dialog.js';
 import { address, el, text } from '/assets/dom.js';
@@ -24,6 +24,29 @@ export function deleteGroupButton(id, done) {
   ];
   const onclick = () => review({ title: `Delete group ${id}`, label: 'Delete the group', path: address('groups', id, 'delete'), describe, done });
   return el('button', { type: 'button', class: 'risky writes', onclick }, 'Delete group…');
+}
+
+/**
+ * @param {string} id
+ * @param {Record<string, any>} keep Outlives a redraw of the page.
+ * @param {() => void} done
+ */
+export function redriveForm(id, keep, done) {
+  const key = `redrive-${id}`;
+  const describe = ({ jobs, unmatched }) => [
+    el('p', null, 'This writes the jobs to their topics again, with their keys, values and headers. No letter is sent twice. ',
+      unmatched > 0 && `${plural(unmatched, 'letter')} that the filter does not match can be sent later.`),
+    table({}, 'jobs', [{ label: 'Topic', cell: ([topic]) => text(topic) }, { label: 'Jobs', number: true, cell: ([, sent]) => count(sent) }], Object.entries(jobs)),
+  ];
+  const input = el('input', { value: keep[key] ?? '', spellcheck: 'false', placeholder: 'all', oninput: () => { keep[key] = input.value; } });
+  const onsubmit = (event) => {
+    event.preventDefault();
+    const form = { filter: input.value.trim() || null };
+    review({ title: `Send back the dead letters of ${id}`, label: 'Send them back', path: address('groups', id, 'redrive'), form, describe, done });
+  };
+  return el('form', { class: 'writes', onsubmit },
+    el('label', { class: 'field' }, el('span', null, 'Filter for dead letters'), input),
+    el('div', { class: 'buttons' }, el('button', null, 'Send dead letters back…')));
 }
 
 /**

@@ -93,6 +93,7 @@ impl World {
                 last_offset: Offset(last),
                 is_skipped,
                 keys: has_keys.then_some(keys),
+                ages_ms: None,
             });
             next = last + 1;
         }
@@ -139,7 +140,7 @@ impl World {
         let from = self.log.partition_point(|batch| batch.last_offset < fetch_offset);
         let to = self.log.len().min(from + 1 + self.below(8));
         let fetched = Fetched { fetch_offset, batches: &self.log[from..to] };
-        let acquired = self.partition.acquire(self.now, &Arc::from(member), acquire_options, &fetched);
+        let (acquired, _) = self.partition.acquire(self.now, &Arc::from(member), acquire_options, &fetched);
         self.partition.check();
         let until = self.config.lock_deadline(self.now);
         for of in acquired {
@@ -264,7 +265,7 @@ impl World {
                 record.is_archived = true;
             }
         }
-        let effects = self.partition.dead_lettered(dead_letter);
+        let effects = self.partition.dead_lettered(dead_letter, Offset(dead_letter.last_offset.0 + 1));
         self.partition.check();
         self.apply_effects(effects);
     }
@@ -276,6 +277,13 @@ impl World {
                 let Some(record) = self.records.get_mut(&offset) else { continue };
                 let is_used_up = batch.delivery_count >= self.config.delivery_count_limit;
                 match batch.state {
+                    // A merged batch says only that its records are finished.
+                    DeliveryState::Archived if batch.delivery_count == i16::MAX => {
+                        let has_failed = record.is_rejected
+                            || i64::from(record.deliveries) >= self.config.delivery_count_limit.into();
+                        assert!(record.is_accepted || has_failed, "seed {}: {offset} {batch:?}", self.seed);
+                        record.is_archived |= has_failed;
+                    }
                     DeliveryState::Acknowledged => {
                         assert!(record.is_accepted, "seed {}: {offset}", self.seed);
                     }

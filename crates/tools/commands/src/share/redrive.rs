@@ -1,0 +1,62 @@
+//! `ottla share redrive`: sends a share group's dead letters back.
+
+use std::sync::Arc;
+
+use ::redrive::{Redrive, Summary, other_readers};
+use clap::Args;
+use client::text::plural;
+use query::Filter;
+use serde_json::json;
+
+use crate::common::{Common, Session};
+use crate::ui::{Failure, Outcome, escape, print_stderr};
+
+#[derive(Args, Debug)]
+pub(crate) struct RedriveArgs {
+    group: String,
+    /// Send only the letters that match, as in `ottla consume`; the others are left for a later run
+    #[arg(long, value_name = "EXPRESSION", value_parser = Filter::parse)]
+    filter: Option<Filter>,
+    #[command(flatten)]
+    pub(super) common: Common,
+}
+
+pub(super) async fn run(session: &Session, args: &RedriveArgs) -> Result<Outcome, Failure> {
+    let (group, filter) = (&args.group, args.filter.as_ref());
+    let redrive = Redrive::open(Arc::clone(&session.cluster), group).await?;
+    let mut summary = redrive.preview(filter).await?;
+    for warning in summary.warnings().into_iter().chain(filter.iter().flat_map(|filter| filter.warnings())) {
+        print_stderr(&format!("warning: {}", escape(&warning)));
+    }
+    let mut outcome = Outcome::default();
+    if summary.sent.is_empty() {
+        outcome.note(&format!(
+            "no letter of {} is left to send back{}",
+            redrive.dead_letter_topic,
+            if summary.unmatched > 0 { " that matches" } else { "" }
+        ));
+        return Ok(outcome);
+    }
+    let readers = other_readers(&session.cluster, group, &summary).await?;
+    let mut is_sent = !session.common.dry_run;
+    if !readers.is_empty() {
+        print_stderr(&format!(
+            "warning: these groups would get the jobs again: {}",
+            escape(&readers.join(", "))
+        ));
+        is_sent = session.confirm_destructive(&format!("Send the dead letters of {group} back?"))?;
+    }
+    if is_sent {
+        summary = Summary::default();
+        if let Err(error) = redrive.send(filter, &mut summary).await {
+            outcome.fail(error);
+        }
+    }
+    for (topic, count) in &summary.sent {
+        let verb = if is_sent { "sent" } else { "would send" };
+        let jobs = plural(usize::try_from(*count).unwrap_or(usize::MAX), "job");
+        let item = json!({ "group": group, "topic": topic, "jobs": count, "sent": is_sent, "other_groups": readers });
+        outcome.done(&format!("{verb} {jobs} back to {topic}"), item);
+    }
+    Ok(outcome)
+}

@@ -1,0 +1,46 @@
+//! Adds up what the brokers know about the jobs of a share group.
+
+use std::collections::BTreeMap;
+
+use client::ClientError;
+use diagnosis::jobs::{self, PartitionJobs};
+use model::BrokerId;
+use serde_json::{Value, json};
+
+use super::Brokers;
+
+#[derive(Debug, Default)]
+pub struct Jobs {
+    /// By topic and partition.
+    partitions: BTreeMap<(String, i32), Vec<PartitionJobs>>,
+    /// The brokers whose counts are missing.
+    pub errors: Vec<(BrokerId, ClientError)>,
+}
+
+impl Brokers<'_> {
+    /// Apache Kafka and release 0.4 report none.
+    pub async fn jobs(self, group: &str, topics: &[&str]) -> Jobs {
+        let reports = self.read::<Vec<PartitionJobs>>(jobs::SECTION, &[&[group], topics].concat()).await;
+        let mut jobs = Jobs { errors: reports.errors, ..Jobs::default() };
+        for report in reports.of_brokers.into_iter().flat_map(|(_, reports)| reports) {
+            jobs.partitions.entry((report.topic.clone(), report.partition)).or_default().push(report);
+        }
+        jobs
+    }
+}
+
+impl Jobs {
+    /// Adds the numbers that are known to the JSON object of a partition.
+    pub fn add_to(&self, item: &mut Value, topic: &str, partition: i32) {
+        let Some(reports) = self.partitions.get(&(topic.to_owned(), partition)) else { return };
+        for (name, count) in reports.iter().find_map(|it| it.unfinished).iter().flat_map(|it| it.named()) {
+            item[name] = count.into();
+        }
+        for (name, count) in reports.iter().flat_map(|it| it.counts.named()) {
+            item[name] = count.saturating_add(item[name].as_u64().unwrap_or(0)).into();
+        }
+        let mut discarded: Vec<_> = reports.iter().flat_map(|it| &it.discarded_offsets).collect();
+        discarded.sort_unstable();
+        item["discarded_offsets"] = json!(discarded);
+    }
+}
