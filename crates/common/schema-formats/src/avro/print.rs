@@ -18,7 +18,7 @@ pub(super) enum Form {
     Resolved,
     /// Like `Stored`, with attributes and aliases sorted and with defaults in the form of their type.
     Normalized,
-    /// Like `Normalized`, without [`JAVA_STRING`].
+    /// Like `Normalized`, without [`JAVA_STRING`], and with the referenced types inlined, as in a generated Java class.
     Identity,
     /// The parts in which two definitions of one name must agree: like `Normalized`, without docs and aliases, and with
     /// all other named types as names.
@@ -77,9 +77,9 @@ impl<'a> Printer<'a> {
     /// Returns whether the definition belongs here, and if so remembers that it was printed.
     fn claim_definition(&mut self, name: &'a Name) -> bool {
         let is_inlined = match self.form {
-            Form::Resolved => true,
+            Form::Resolved | Form::Identity => true,
             Form::Definition => self.defined.is_empty(),
-            Form::Stored | Form::Normalized | Form::Identity => !self.graph.referenced.contains(name),
+            Form::Stored | Form::Normalized => !self.graph.referenced.contains(name),
         };
         is_inlined && self.defined.insert(name)
     }

@@ -91,11 +91,14 @@ fn malformed_records_are_reported_and_their_ids_are_not_reused() {
     registry.produce(&key("a", 1), r#"{"subject":"a","id": 41,"schema":"{\"id\":99"#);
     registry.produce("garbage", r#"{"subject":":.c:a","id":7}"#);
     registry.produce(&key("a", 0), &value(1, "\"int\""));
-    registry.produce(&key("a", 1), r#"{"id":2}"#);
+    registry.produce(&key("a", 2), r#"{"id":2}"#);
     registry.produce(r#"{"keytype":"CONFIG","magic":0}"#, r#"{"compatibilityLevel":"SIDEWAYS"}"#);
     assert_eq!(registry.state.malformed().iter().map(|it| it.offset).collect::<Vec<_>>(), [0, 1, 2, 3, 4]);
     assert_eq!(registry.state.malformed()[3].reason, "it has no valid schema");
-    (0..200).for_each(|offset| registry.state.apply(offset, 0, None, None));
+    // A tombstone ends the report.
+    registry.state.apply(5, 0, Some(b"garbage"), None);
+    assert!(registry.state.malformed().iter().all(|it| it.offset != 1));
+    (0..201).for_each(|offset| registry.state.apply(offset, 0, None, None));
     assert_eq!((registry.state.counts().malformed_records, registry.state.malformed().len()), (205, 100));
     assert_eq!(registry.register("a", &schema(1)), (42, 1));
     assert_eq!(registry.register(":.c:a", &schema(1)), (8, 1));

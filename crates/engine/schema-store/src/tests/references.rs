@@ -149,3 +149,17 @@ fn a_referrer_may_arrive_before_its_target() {
     assert_eq!(registry.get(target)["fields"][0]["type"]["name"], "A");
     registry.refuses(42206, "DELETE /subjects/a");
 }
+
+#[test]
+fn a_schema_with_references_is_found_with_their_types_written_in() {
+    let mut registry = Registry::default();
+    registry.register("a", &referrer("A", &[]));
+    let registered = registry.register("b", &referrer("B", &[("A", "a", 1)]));
+    let mut resolved = registry.get("/schemas/ids/2/schema?format=resolved");
+    let body = json!({"schema": resolved.to_string()});
+    assert_eq!(registry.ok("POST /subjects/b", &body)["id"], 2);
+    assert_eq!(registry.register("b", &body), registered);
+
+    resolved["fields"][0]["type"]["fields"] = json!([{"name": "other", "type": "int"}]);
+    registry.fails(40403, "POST /subjects/b", &json!({"schema": resolved.to_string()}));
+}

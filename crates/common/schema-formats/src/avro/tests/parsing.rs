@@ -14,10 +14,10 @@ fn referenced_types_stay_names_until_resolved() {
     let dependencies = [dependency("bank.Currency", CURRENCY), dependency("bank.Money", MONEY)];
     let text = record("Order", &[("net", r#""bank.Money""#), ("tax", r#""bank.Money""#)]);
     let schema = Schema::parse(&text, &dependencies, Strictness::New).unwrap();
-    assert_eq!([schema.stored_text(), schema.normalized_text(), schema.identity()], [&*text; 3]);
+    assert_eq!([schema.stored_text(), schema.normalized_text()], [&*text; 2]);
     let money = MONEY.replace(r#""Currency""#, r#"{"type":"enum","name":"Currency","symbols":["EUR"]}"#);
     let resolved = record("Order", &[("net", &*money), ("tax", r#""bank.Money""#)]);
-    assert_eq!(schema.resolved_text(), resolved);
+    assert_eq!([schema.resolved_text(), schema.identity()], [&*resolved; 2]);
     assert_eq!(schema.decode(&[0, 0]).unwrap(), r#"{"net":{"currency":"EUR"},"tax":{"currency":"EUR"}}"#);
 
     // Serializers often send the resolved text together with the references.

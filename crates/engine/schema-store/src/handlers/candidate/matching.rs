@@ -33,19 +33,15 @@ impl<'a> Candidate<'a> {
                     && self.version.is_none_or(|number| number == LATEST || number == it.number)
             });
         let by_text = |text: &str| {
-            let matching =
-                versions.clone().filter(|it| *it.content().text == *text && pattern.matches(it, true));
+            let matching = versions.clone().filter(|it| *it.content().text == *text && pattern.matches(it));
             let rank = |it: &&Arc<Version>| {
                 (!it.is_deleted, it.content().extras() == self.content.extras(), it.number)
             };
             matching.filter(|it| is_eligible(it)).max_by_key(rank)
         };
         by_text(&self.content.text).or_else(|| by_text(&self.sent_text)).or_else(|| {
-            let mut similar = versions
-                .clone()
-                .take(IDENTITY_VERSIONS_MAX)
-                .filter(|it| pattern.matches(it, false))
-                .peekable();
+            let mut similar =
+                versions.clone().take(IDENTITY_VERSIONS_MAX).filter(|it| pattern.matches(it)).peekable();
             similar.peek()?;
             let identity = Identity::of(self.parsed.as_ref().ok()?);
             let mut budget = Budget::new();
@@ -94,13 +90,12 @@ impl<'a> Pattern<'a> {
         }
     }
 
-    fn matches(&self, version: &Version, has_same_text: bool) -> bool {
+    fn matches(&self, version: &Version) -> bool {
         let stored = version.content().extras();
         let (no_metadata, no_rules) = (Metadata::default(), RuleSet::default());
         let metadata = stored.metadata.as_ref().unwrap_or(&no_metadata);
         version.content().type_name() == self.type_name
-            && ((has_same_text && self.references.is_empty())
-                || sorted(&stored.references) == self.references)
+            && (self.references.is_empty() || sorted(&stored.references) == self.references)
             && (self.metadata.is_empty() || self.metadata.iter().any(|it| it.matches(metadata)))
             && (self.rule_sets.is_empty()
                 || self.rule_sets.contains(stored.rule_set.as_ref().unwrap_or(&no_rules)))
