@@ -109,6 +109,7 @@ async fn pick_format(session: &Session, (request, preview): Choice<'_>, is_new: 
         ("string", "are text"),
         ("bytes", "are binary"),
     ];
+    let mut hidden = None;
     for (format, description) in formats {
         let is_candidate = match format {
             "latest" => has_subject,
@@ -120,11 +121,21 @@ async fn pick_format(session: &Session, (request, preview): Choice<'_>, is_new: 
             // Bare payloads cannot be recognized, so only a sample without any error counts as evidence.
             found.invalid < if format == "latest" { 1 } else { before.invalid }
         };
+        let (invalid, sampled, reason) = (preview.invalid, preview.sampled, preview.last_invalid.clone());
         if is_candidate
             && preview.invalid > 0
             && adopt(session, (request, preview), (key, format), converts_more).await
         {
-            note = Some(format!("The records {description}, so {key} is {format}."));
+            // These formats may only hide an error, such as a missing schema.
+            if let ("string" | "bytes", Some(reason), None) = (format, reason, &hidden) {
+                hidden = Some(format!(
+                    " Otherwise {invalid} of the last {sampled} could not be converted; {reason}."
+                ));
+            }
+            note = Some(format!(
+                "The records {description}, so {key} is {format}.{}",
+                hidden.as_deref().unwrap_or_default()
+            ));
         }
     }
     note
