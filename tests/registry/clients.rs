@@ -63,6 +63,16 @@ fn filters_and_sql_agree_with_duckdb_in_every_format() {
 }
 
 #[test]
+#[ignore = "tier 2: needs python"]
+fn sql_on_plain_json_agrees_with_duckdb_or_warns() {
+    let (broker, _) = start(&[]);
+    let seed = std::env::var("SEED").unwrap_or_else(|_| "0".to_owned());
+    Tool::python("json_queries.py")
+        .args([binary().display().to_string(), broker.address().to_string(), seed])
+        .succeeds();
+}
+
+#[test]
 #[ignore = "tier 2: needs go"]
 fn franz_go_writes_and_reads_through_different_nodes() {
     let (_cluster, registries) = start_cluster(3, &[]);

@@ -5,7 +5,7 @@ use std::ops::Range;
 
 use crate::Value;
 use crate::expr::{Comparison, Expr, Op, Part};
-use crate::time::MILLISECONDS_END;
+use crate::time::MILLISECOND_NS;
 use crate::value::Number;
 
 const ALL: Range<i64> = i64::MIN..i64::MAX;
@@ -92,8 +92,10 @@ impl Bounds {
             return all;
         };
         let Some(Number::Int(number)) = &literal.to_number() else { return all };
-        // Such a number may count another unit than milliseconds.
-        if (*part == Part::Time || literal.is_time()) && number.unsigned_abs() >= MILLISECONDS_END {
+        // A number that is compared with a time may count another unit than milliseconds.
+        if (*part == Part::Time) != literal.is_time()
+            && (literal.is_time() || Number::Int(*number).unix_unit_ns() != MILLISECOND_NS)
+        {
             return all;
         }
         let range = match (how, number.checked_add(1)) {

@@ -149,8 +149,10 @@ fn check_inputs(plan: &Plan, values: &[Value<'_>], input: &Input<'_>) {
     let Some(grouping) = &plan.grouping else { return check_sort_keys(plan, values, input) };
     for (aggregate, value) in grouping.aggregates.iter().zip(values) {
         match aggregate.kind {
-            AggregateKind::Min | AggregateKind::Max => check_ordered(value, input),
-            AggregateKind::Sum | AggregateKind::Avg
+            AggregateKind::Min | AggregateKind::Max | AggregateKind::ArgMin | AggregateKind::ArgMax => {
+                check_ordered(value, input);
+            }
+            AggregateKind::Sum | AggregateKind::Avg | AggregateKind::Quantile { .. }
                 if !value.is_null() && !value.is_number() && value.to_number().is_none() =>
             {
                 input.warn(Warning::Unconvertible);

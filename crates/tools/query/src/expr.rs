@@ -11,6 +11,7 @@ pub(crate) mod functions;
 mod input;
 mod paths;
 mod patterns;
+mod text;
 mod typed;
 pub(crate) mod warnings;
 
@@ -67,6 +68,8 @@ pub(crate) enum Op {
     Arithmetic(Arithmetic),
     Path(Vec<Step>),
     Regex(Pattern),
+    /// The text that the group with this number matches.
+    Capture(Pattern, usize),
     Function(&'static Function),
     /// An operand of `--filter` as a condition: anything but null and false is true.
     Exists,
@@ -196,13 +199,23 @@ fn call<'a>(op: &'a Op, operands: &'a [Expr], input: &Input<'a>) -> Value<'a> {
         Op::Coalesce => { all }.find(|value| !value.is_null()).unwrap_or(Value::Null),
         Op::Arithmetic(how) => {
             let arguments = [at(0), at(1)];
+            how.doubt(&arguments[0], &arguments[1]).into_iter().for_each(|warning| input.warn(warning));
             or_null(how.apply(&arguments[0], &arguments[1]), &arguments, input)
         }
         Op::Path(steps) => paths::follow(at(0), steps, &input.budget).unwrap_or(Value::Null),
         Op::Regex(pattern) => at(0).to_text().and_then(|text| pattern.is_match(&text, &input.budget)).into(),
+        Op::Capture(pattern, group) => {
+            let captured = at(0)
+                .to_text()
+                .and_then(|text| Some(Value::text(pattern.capture(&text, *group, &input.budget)?)));
+            captured.unwrap_or(Value::Null)
+        }
         Op::Function(function) => {
             let arguments: Vec<_> = all.collect();
             let result = or_null((function.run)(&arguments, &input.budget), &arguments, input);
+            if arguments[function.times.clone()].iter().any(Value::has_doubtful_unit) {
+                input.warn(Warning::AmbiguousUnit);
+            }
             if function.is_extreme() {
                 // Gives the same warnings as `<`.
                 for argument in &arguments {

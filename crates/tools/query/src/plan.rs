@@ -38,19 +38,28 @@ pub(crate) struct Grouping {
     pub(crate) outputs: Vec<Expr>,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) struct Aggregate {
     pub(crate) kind: AggregateKind,
     pub(crate) is_distinct: bool,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) enum AggregateKind {
     Count,
     Sum,
     Avg,
     Min,
     Max,
+    /// The value below which this share of the values lies. A continuous one is interpolated between two values.
+    Quantile {
+        share: f64,
+        is_continuous: bool,
+    },
+    /// Has no result. It supplies the value of the [`Self::ArgMin`] or [`Self::ArgMax`] after it.
+    Argument,
+    ArgMin,
+    ArgMax,
 }
 
 #[derive(Clone, Copy, Debug)]

@@ -6,10 +6,24 @@ use std::time::Duration;
 use model::{Millis, calendar, clamp};
 
 pub(crate) const MILLISECOND_NS: i128 = 1_000_000;
+/// A smaller number that stands for a time could count days, seconds or milliseconds.
+pub(crate) const SECONDS_START: u64 = 1_000_000_000;
+const SECONDS_END: u64 = 10_000_000_000;
 /// From here on, a number that stands for a time is not milliseconds: those would be 30,000 years away.
 pub(crate) const MILLISECONDS_END: u64 = 1_000_000_000_000_000;
 /// The length of `2026-07-01T12:00:30.123456789+02:00`, with room for more digits.
 const DATE_TIME_BYTES_MAX: usize = 48;
+
+/// Returns the nanoseconds in the unit of a Unix time. For the years 2001 to 2286, seconds, milliseconds, microseconds and nanoseconds have
+/// 10, 13, 16 and 19 digits. Fewer digits are milliseconds, and a number in between has the next coarser unit.
+pub(crate) fn unix_unit_ns(count: u64) -> i64 {
+    match count {
+        SECONDS_START..SECONDS_END => 1_000_000_000,
+        ..MILLISECONDS_END => 1_000_000,
+        MILLISECONDS_END..1_000_000_000_000_000_000 => 1_000,
+        _ => 1,
+    }
+}
 
 /// Parses `500ms`, `90s`, `5m`, `2h`, `7d`, `1w`, or a combination such as `1h30m`. A bare number is seconds.
 pub fn parse_span(text: &str) -> Result<Duration, String> {

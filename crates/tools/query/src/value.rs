@@ -11,7 +11,7 @@ use base64::Engine as _;
 use model::{Millis, calendar};
 
 use crate::json;
-use crate::time::{MILLISECOND_NS, date_time_ns, parse_time};
+use crate::time::{MILLISECOND_NS, date_time_ns, parse_time, unix_unit_ns};
 pub(crate) use decimal::Fixed;
 
 const DAY_NS: i128 = 86_400_000 * MILLISECOND_NS;
@@ -162,13 +162,13 @@ impl Value<'_> {
         }
     }
 
-    /// Converts a time, ISO 8601 text, or a number of milliseconds, to nanoseconds since the epoch.
+    /// Converts a time, ISO 8601 text, or a [Unix time](unix_unit_ns), to nanoseconds since the epoch.
     pub(crate) fn to_time_ns(&self) -> Option<i128> {
         match self {
             Self::Time(ns, _) => Some(*ns),
             Self::Date(days) => Some(i128::from(*days) * DAY_NS),
             Self::Text(text) if let Some(ns) = date_time_ns(text) => Some(ns),
-            _ => self.to_number().map(Number::to_ns),
+            _ => self.to_number().map(Number::to_unix_ns),
         }
     }
 
@@ -209,6 +209,16 @@ impl Number {
             Ok(ms) if ns % MILLISECOND_NS == 0 => Self::Int(ms),
             _ => Self::Decimal(Fixed::new(ns, 6)),
         }
+    }
+
+    /// Returns the nanoseconds in the unit that the number has as a Unix time.
+    pub(crate) fn unix_unit_ns(self) -> i128 {
+        unix_unit_ns(self.to_i64().unsigned_abs()).into()
+    }
+
+    /// Converts a Unix time in any unit to nanoseconds.
+    pub(crate) fn to_unix_ns(self) -> i128 {
+        self.to_ns() * self.unix_unit_ns() / MILLISECOND_NS
     }
 
     /// Converts milliseconds to nanoseconds.

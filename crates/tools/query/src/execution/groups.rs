@@ -22,6 +22,10 @@ enum State {
     Count(i64),
     Sum(Sum),
     Extreme(Value<'static>),
+    /// The extreme value, and the argument of its record.
+    ArgExtreme(Box<[Value<'static>; 2]>),
+    /// All numbers and times, for a quantile.
+    Values(Vec<Value<'static>>),
 }
 
 #[derive(Debug, Default)]
@@ -57,7 +61,7 @@ impl Groups {
             if !value.is_null()
                 && (!aggregate.is_distinct || self.distinct.insert(&tagged(), memory, Purpose::Distinct)?.1)
             {
-                self.states[index].add(aggregate.kind, value, memory)?;
+                self.states[index].add(aggregate.kind, value, &arguments[..at], memory)?;
             }
         }
         Ok(())
@@ -88,21 +92,51 @@ impl Groups {
 impl State {
     fn new(kind: AggregateKind) -> Self {
         match kind {
-            AggregateKind::Count => Self::Count(0),
+            AggregateKind::Count | AggregateKind::Argument => Self::Count(0),
+            AggregateKind::ArgMin | AggregateKind::ArgMax => {
+                Self::ArgExtreme(Box::new([Value::Null, Value::Null]))
+            }
+            AggregateKind::Quantile { .. } => Self::Values(Vec::new()),
             AggregateKind::Sum | AggregateKind::Avg => Self::Sum(Sum::default()),
             AggregateKind::Min | AggregateKind::Max => Self::Extreme(Value::Null),
         }
     }
 
+    /// `before` has the arguments of the earlier aggregates.
     fn add(
         &mut self,
         kind: AggregateKind,
         value: &Value<'_>,
+        before: &[Value<'_>],
         memory: &mut Memory,
     ) -> Result<(), ExecutionError> {
         match self {
             Self::Count(count) => *count += 1,
             Self::Sum(sum) => value.to_number().into_iter().for_each(|number| sum.add(number)),
+            Self::Values(values) => {
+                let kept = if value.is_time() {
+                    Some(value.borrowed().into_owned())
+                } else {
+                    value.to_number().map(Value::from)
+                };
+                // Doubled, for the spare room of the vector.
+                memory.take(2 * size_of_values(kept.as_slice()), Purpose::Quantiles)?;
+                values.extend(kept);
+            }
+            Self::ArgExtreme(best) => {
+                let Some(argument) = before.last().filter(|argument| !argument.is_null()) else {
+                    return Ok(());
+                };
+                let better = if kind == AggregateKind::ArgMin { Ordering::Less } else { Ordering::Greater };
+                // The argument breaks ties, so that the result does not depend on the order of the records.
+                if best[0].is_null()
+                    || value.total_cmp(&best[0]).then_with(|| argument.total_cmp(&best[1])) == better
+                {
+                    memory.release(if best[0].is_null() { 0 } else { size_of_values(&**best) });
+                    **best = [value.borrowed().into_owned(), argument.borrowed().into_owned()];
+                    memory.take(size_of_values(&**best), Purpose::Groups)?;
+                }
+            }
             Self::Extreme(best) => {
                 let better = if kind == AggregateKind::Min { Ordering::Less } else { Ordering::Greater };
                 if best.is_null() || value.total_cmp(best) == better {
@@ -119,6 +153,8 @@ impl State {
         Ok(match self {
             Self::Count(count) => Value::Int(*count),
             Self::Extreme(best) => best.borrowed(),
+            Self::ArgExtreme(best) => best[1].borrowed(),
+            Self::Values(values) => quantile(values, kind).unwrap_or(Value::Null),
             Self::Sum(sum) if sum.count == 0 => Value::Null,
             Self::Sum(sum) if kind == AggregateKind::Avg => Value::float(sum.total() / sum.count as f64),
             Self::Sum(sum) if sum.has_floats => Value::float(sum.total()),
@@ -131,6 +167,30 @@ impl State {
             })?),
         })
     }
+}
+
+fn quantile<'a>(values: &'a [Value<'static>], kind: AggregateKind) -> Option<Value<'a>> {
+    let AggregateKind::Quantile { share, is_continuous } = kind else { return None };
+    let (count, last) = (values.len() as f64, values.len().checked_sub(1)?);
+    let rank = if is_continuous {
+        share * last as f64
+    } else {
+        (count - (count - share * count).floor()).max(1.0) - 1.0
+    };
+    let mut sorted: Vec<_> = values.iter().collect();
+    let (_, low, above) = sorted.select_nth_unstable_by((rank as usize).min(last), |a, b| a.total_cmp(b));
+    if !is_continuous {
+        return Some(low.borrowed());
+    }
+    let high = above.iter().min_by(|a, b| a.total_cmp(b)).unwrap_or(low);
+    if low.is_time() {
+        let (low, high) = (low.to_time_ns()?, high.to_time_ns()?);
+        return Some(Value::time_ns(
+            low.saturating_add((high.saturating_sub(low) as f64 * rank.fract()) as i128),
+        ));
+    }
+    let (low, high) = (low.to_number()?.to_f64(), high.to_number()?.to_f64());
+    Some(Value::float(if rank.fract() == 0.0 { low } else { low + (high - low) * rank.fract() }))
 }
 
 impl Sum {

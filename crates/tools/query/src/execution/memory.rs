@@ -29,6 +29,7 @@ impl std::error::Error for ExecutionError {}
 pub(super) enum Purpose {
     Groups,
     Distinct,
+    Quantiles,
     Latest,
     Rows,
 }
@@ -53,6 +54,7 @@ impl Memory {
         let (what, fix) = match purpose {
             Purpose::Groups => ("its groups", "group by fewer values, or narrow where"),
             Purpose::Distinct => ("its distinct values", "narrow where"),
+            Purpose::Quantiles => ("the values of its quantiles", "narrow where"),
             Purpose::Latest => ("the last value of each key", "select fewer columns, or narrow where"),
             Purpose::Rows => ("its rows", "add a smaller limit, select fewer columns, or narrow where"),
         };

@@ -1,7 +1,9 @@
 //! Arithmetic as in SQLite: an integer that overflows becomes a float, and division by zero is null. With a
 //! decimal, all but division is exact.
 
+use super::Warning;
 use crate::Value;
+use crate::time::{MILLISECOND_NS, SECONDS_START};
 use crate::value::Number;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -17,7 +19,13 @@ impl Arithmetic {
     /// A time plus or minus milliseconds is a time, and the difference of two times is milliseconds. Returns `None` if
     /// an operand is neither a number nor a time.
     pub(super) fn apply(self, a: &Value<'_>, b: &Value<'_>) -> Option<Value<'static>> {
-        Some(match (self, operand(a)?, operand(b)?) {
+        let (mut a, mut b) = (operand(a)?, operand(b)?);
+        match (self, a, b) {
+            (Self::Subtract, Operand::Time(_), _) => b = b.as_unix_time(),
+            (Self::Subtract, _, Operand::Time(_)) => a = a.as_unix_time(),
+            _ => {}
+        }
+        Some(match (self, a, b) {
             (Self::Subtract, Operand::Time(a), Operand::Time(b)) => {
                 Number::milliseconds(a.checked_sub(b)?).into()
             }
@@ -33,6 +41,26 @@ impl Arithmetic {
                 self.of_decimals(a, b).or_else(|| self.of_numbers(a, b)).map_or(Value::Null, Value::from)
             }
         })
+    }
+
+    /// Returns a warning if the result is unlikely to be the intended one.
+    pub(super) fn doubt(self, a: &Value<'_>, b: &Value<'_>) -> Option<Warning> {
+        matches!(self, Self::Subtract | Self::Divide | Self::Remainder).then_some(())?;
+        match (self, operand(a)?, operand(b)?) {
+            // Unix seconds look like a few weeks in milliseconds.
+            (Self::Subtract, Operand::Time(_), Operand::Number(number))
+                if number.unix_unit_ns() > MILLISECOND_NS =>
+            {
+                Some(Warning::AmbiguousUnit)
+            }
+            (Self::Divide, Operand::Number(Number::Int(a)), Operand::Number(Number::Int(b))) => {
+                a.checked_rem(b).filter(|rest| *rest != 0).map(|_| Warning::Truncated)
+            }
+            (Self::Remainder, Operand::Number(a), Operand::Number(b)) if self.of_decimals(a, b).is_none() => {
+                (a.to_f64().fract() != 0.0 || b.to_f64().fract() != 0.0).then_some(Warning::Truncated)
+            }
+            _ => None,
+        }
     }
 
     fn of_decimals(self, a: Number, b: Number) -> Option<Number> {
@@ -75,6 +103,19 @@ enum Operand {
 }
 
 impl Operand {
+    /// Turns a number into a time if it is Unix seconds, or over three years in milliseconds.
+    fn as_unix_time(self) -> Self {
+        match self {
+            Self::Number(number)
+                if number.unix_unit_ns() != MILLISECOND_NS
+                    || number.to_i64().unsigned_abs() >= 100 * SECONDS_START =>
+            {
+                Self::Time(number.to_unix_ns())
+            }
+            other => other,
+        }
+    }
+
     fn to_number(self) -> Number {
         match self {
             Self::Number(number) => number,

@@ -1,9 +1,11 @@
 //! Intervals, time buckets and the parts of a time, all in UTC.
 
+use std::fmt::Write as _;
+
 use chrono::{DateTime, Datelike as _, Months, Timelike as _};
 use model::calendar::start_of_day;
 
-use crate::time::parse_span;
+use crate::time::{MILLISECOND_NS, parse_span};
 
 const DAY_MS: i64 = units::DAY_MS.cast_signed();
 const WEEK_MS: i64 = units::WEEK_MS.cast_signed();
@@ -100,4 +102,46 @@ pub(crate) fn part(name: &str, time_ms: i64) -> Option<i64> {
         "second" => time.second(),
         _ => return None,
     }))
+}
+
+/// Returns the number of starts of a unit between two times. As in DuckDB, weeks are whole ones instead.
+pub(super) fn boundaries(unit: &str, from_ms: i64, to_ms: i64) -> Option<i64> {
+    let unit = Interval::unit(unit)?;
+    let index = |time_ms: i64| match unit {
+        Interval { months: 0, ms } => Some(time_ms.div_euclid(if ms == WEEK_MS { DAY_MS } else { ms })),
+        Interval { months, .. } => {
+            Some((part("year", time_ms)? * 12 + part("month", time_ms)? - 1).div_euclid(months))
+        }
+    };
+    Some(index(to_ms)?.checked_sub(index(from_ms)?)? / if unit.ms == WEEK_MS { 7 } else { 1 })
+}
+
+/// Formats a time with the numeric specifiers of DuckDB's `strftime`. Returns `None` for another one.
+pub(super) fn format(time_ns: i128, format: &str) -> Option<String> {
+    let time_ms = i64::try_from(time_ns.div_euclid(MILLISECOND_NS)).ok()?;
+    let microseconds = i64::try_from(time_ns.rem_euclid(1_000_000_000) / 1_000).ok()?;
+    let (mut text, mut chars) = (String::new(), format.chars());
+    while let Some(next) = chars.next() {
+        let (number, width) = match (next == '%').then(|| chars.next()) {
+            None | Some(Some('%')) => {
+                text.push(next);
+                continue;
+            }
+            Some(specifier) => match specifier? {
+                'Y' => (part("year", time_ms)?, 4),
+                'm' => (part("month", time_ms)?, 2),
+                'd' => (part("day", time_ms)?, 2),
+                'j' => (part("doy", time_ms)?, 3),
+                'V' => (part("week", time_ms)?, 2),
+                'H' => (part("hour", time_ms)?, 2),
+                'M' => (part("minute", time_ms)?, 2),
+                'S' => (part("second", time_ms)?, 2),
+                'g' => (microseconds / 1_000, 3),
+                'f' => (microseconds, 6),
+                _ => return None,
+            },
+        };
+        _ = write!(text, "{number:0width$}");
+    }
+    Some(text)
 }

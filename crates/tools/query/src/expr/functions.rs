@@ -1,11 +1,12 @@
 //! The scalar functions of SQL.
 
 use std::cmp::Ordering;
+use std::ops::Range;
 
-use super::{Budget, calendar, containers, patterns};
+use super::{Budget, calendar, containers, patterns, text};
 use crate::time::MILLISECOND_NS;
 use crate::value::from_json;
-use crate::value::{Number, hex};
+use crate::value::{Fixed, Number, hex};
 use crate::{Value, json};
 
 /// `None` is null because an argument is null or unsuitable. The latter is reported, unlike `Some(Value::Null)`.
@@ -16,6 +17,8 @@ pub(crate) struct Function {
     pub(crate) names: &'static [&'static str],
     /// The least and the greatest number of arguments. The parser checks them, so `run` may index.
     pub(crate) arity: (usize, usize),
+    /// The arguments that are converted to times.
+    pub(super) times: Range<usize>,
     pub(super) run: fn(&[Value<'_>], &Budget) -> Output,
 }
 
@@ -37,7 +40,16 @@ const fn function(
     arity: (usize, usize),
     run: fn(&[Value<'_>], &Budget) -> Output,
 ) -> Function {
-    Function { names, arity, run }
+    Function { names, arity, times: 0..0, run }
+}
+
+/// Like [`function`], for one with a fixed number of arguments, of which some are times.
+const fn of_times(
+    names: &'static [&'static str],
+    (arity, times): (usize, Range<usize>),
+    run: fn(&[Value<'_>], &Budget) -> Output,
+) -> Function {
+    Function { names, arity: (arity, arity), times, run }
 }
 
 const MANY: usize = usize::MAX;
@@ -60,6 +72,12 @@ pub(crate) static NAMED: &[Function] = &[
     function(&["power", "pow"], (2, 2), |args, _| {
         Some(Value::float(float(&args[0])?.powf(float(&args[1])?)))
     }),
+    function(&["ln"], (1, 1), |args, _| Some(Value::float(float(&args[0]).filter(|it| *it > 0.0)?.ln()))),
+    function(&["log", "log10"], (1, 1), |args, _| {
+        Some(Value::float(float(&args[0]).filter(|it| *it > 0.0)?.log10()))
+    }),
+    function(&["exp"], (1, 1), |args, _| Some(Value::float(float(&args[0])?.exp()))),
+    function(&["sign"], (1, 1), |args, _| Some(Value::Int(float(&args[0])?.partial_cmp(&0.0)? as i64))),
     function(&["least"], (2, MANY), |args, _| extreme(args, Ordering::Less)),
     function(&["greatest"], (2, MANY), |args, _| extreme(args, Ordering::Greater)),
     function(&["nullif"], (2, 2), |args, _| {
@@ -68,7 +86,8 @@ pub(crate) static NAMED: &[Function] = &[
     }),
     function(&["lower"], (1, 1), |args, _| Some(Value::text(args[0].to_text()?.to_lowercase()))),
     function(&["upper"], (1, 1), |args, _| Some(Value::text(args[0].to_text()?.to_uppercase()))),
-    function(&["length"], (1, 1), |args, _| match &args[0] {
+    function(&["length", "len"], (1, 1), |args, _| match &args[0] {
+        Value::Json(array) if array.starts_with('[') => array_length(&args[0]),
         Value::Bytes(bytes) => int(bytes.len()),
         other => int(other.to_text()?.chars().count()),
     }),
@@ -77,7 +96,7 @@ pub(crate) static NAMED: &[Function] = &[
     function(&["ltrim"], (1, 2), |args, budget| trim(args, Side::Start, budget)),
     function(&["rtrim"], (1, 2), |args, budget| trim(args, Side::End, budget)),
     function(&["replace"], (3, 3), replace),
-    function(&["instr"], (2, 2), |args, _| {
+    function(&["instr", "strpos"], (2, 2), |args, _| {
         let text = args[0].to_text()?;
         int(text.find(&*args[1].to_text()?).map_or(0, |at| text[..at].chars().count() + 1))
     }),
@@ -86,19 +105,47 @@ pub(crate) static NAMED: &[Function] = &[
         Some(Value::text(args[0].to_text()?.split(&*args[1].to_text()?).nth(index).unwrap_or_default()))
     }),
     function(&["concat"], (1, MANY), concat),
+    function(&["concat_ws"], (2, MANY), text::concat_ws),
+    function(&["starts_with", "prefix"], (2, 2), |args, _| {
+        Some(Value::Bool(args[0].to_text()?.starts_with(&*args[1].to_text()?)))
+    }),
+    function(&["ends_with", "suffix"], (2, 2), |args, _| {
+        Some(Value::Bool(args[0].to_text()?.ends_with(&*args[1].to_text()?)))
+    }),
+    function(&["left"], (2, 2), |args, _| text::left(args)),
+    function(&["right"], (2, 2), |args, _| text::right(args)),
+    function(&["lpad"], (3, 3), |args, budget| {
+        text::padded(args, budget).map(|(text, fill)| Value::text(fill + &text))
+    }),
+    function(&["rpad"], (3, 3), |args, budget| {
+        text::padded(args, budget).map(|(text, fill)| Value::text(text + &fill))
+    }),
     function(&["hex"], (1, 1), |args, _| match &args[0] {
         Value::Bytes(bytes) => Some(Value::text(hex(bytes))),
         other => Some(Value::text(hex(other.to_text()?.as_bytes()))),
     }),
     function(&["typeof"], (1, 1), |args, _| Some(Value::text(type_name(&args[0])))),
     function(&["json"], (1, 1), |args, _| Some(from_json::parse(&args[0].to_text()?)?.into_owned())),
-    function(&["json_array_length", "array_length"], (1, 1), |args, _| {
-        let mut count = 0;
-        json::for_each_item(&args[0].to_text()?, |_| count += 1).then(|| int(count))?
+    function(&["json_valid"], (1, 1), |args, _| {
+        Some(Value::Bool(json::checked(&args[0].to_text()?).is_some()))
     }),
-    function(&["contains"], (2, 2), contains),
-    function(&["date"], (1, 1), |args, _| calendar::start_of_its_day(args[0].to_time()?).map(Value::time)),
-    function(&["epoch_ms"], (1, 1), |args, _| args[0].to_time().map(Value::Int)),
+    function(&["json_keys"], (1, 1), |args, _| {
+        let mut names = Vec::new();
+        let is_object = json::for_each_field(&args[0].to_text()?, |name, _| names.push(name.to_owned()));
+        is_object.then(|| Value::Json(serde_json::Value::from(names).to_string().into()))
+    }),
+    function(&["json_array_length", "array_length"], (1, 1), |args, _| array_length(&args[0])),
+    function(&["contains", "list_contains", "array_contains"], (2, 2), contains),
+    of_times(&["strftime"], (2, 0..1), |args, budget| {
+        let format = args[1].to_text()?;
+        budget.check_room(3 * format.len())?;
+        calendar::format(args[0].to_time_ns()?, &format).map(Value::text)
+    }),
+    of_times(&["date_diff", "datediff"], (3, 1..3), |args, _| {
+        calendar::boundaries(&args[0].to_text()?, args[1].to_time()?, args[2].to_time()?).map(Value::Int)
+    }),
+    of_times(&["date"], (1, 0..1), |args, _| calendar::start_of_its_day(args[0].to_time()?).map(Value::time)),
+    of_times(&["epoch_ms"], (1, 0..1), |args, _| args[0].to_time().map(Value::Int)),
     function(&["to_timestamp"], (1, 1), |args, _| match float(&args[0]) {
         Some(seconds) if !args[0].is_time() => Some(Value::time((seconds * 1_000.0).round() as i64)),
         _ => args[0].to_time_ns().map(Value::time_ns),
@@ -129,15 +176,24 @@ pub(crate) static TO_BOOLEAN: Function = function(&["boolean"], (1, 1), |args, _
     other => Some(Value::Bool(float(other)? != 0.0)),
 });
 pub(crate) static TO_TIME: Function =
-    function(&["timestamp"], (1, 1), |args, _| args[0].to_time_ns().map(Value::time_ns));
-pub(crate) static BUCKET: Function = function(&["bucket"], (2, 2), |args, _| shift(args, calendar::bucket));
+    of_times(&["timestamp"], (1, 0..1), |args, _| args[0].to_time_ns().map(Value::time_ns));
+/// Prepares an operand for the addition of milliseconds: a Unix time in another unit becomes a time.
+pub(crate) static BEFORE_INTERVAL: Function = function(&["before_interval"], (1, 1), |args, _| {
+    let other_unit =
+        args[0].to_number().filter(|number| !args[0].is_time() && number.unix_unit_ns() != MILLISECOND_NS);
+    Some(
+        other_unit.map_or_else(|| args[0].clone().into_owned(), |number| Value::time_ns(number.to_unix_ns())),
+    )
+});
+pub(crate) static BUCKET: Function =
+    of_times(&["bucket"], (2, 0..1), |args, _| shift(args, calendar::bucket));
 pub(crate) static MONTH_BUCKET: Function =
-    function(&["month_bucket"], (2, 2), |args, _| shift(args, calendar::month_bucket));
-pub(crate) static ADD_MONTHS: Function = function(&["add_months"], (2, 2), |args, _| {
+    of_times(&["month_bucket"], (2, 0..1), |args, _| shift(args, calendar::month_bucket));
+pub(crate) static ADD_MONTHS: Function = of_times(&["add_months"], (2, 0..1), |args, _| {
     let rest_ns = args[0].to_time_ns()?.rem_euclid(MILLISECOND_NS);
     Some(Value::time_ns(shift(args, calendar::add_months)?.to_time_ns()? + rest_ns))
 });
-pub(crate) static DATE_PART: Function = function(&["date_part"], (2, 2), |args, _| {
+pub(crate) static DATE_PART: Function = of_times(&["date_part"], (2, 1..2), |args, _| {
     calendar::part(&args[0].to_text()?, args[1].to_time()?).map(Value::Int)
 });
 
@@ -160,6 +216,11 @@ fn int(number: usize) -> Output {
     number.try_into().ok().map(Value::Int)
 }
 
+fn array_length(array: &Value<'_>) -> Output {
+    let mut count = 0;
+    json::for_each_item(&array.to_text()?, |_| count += 1).then(|| int(count))?
+}
+
 fn shift(args: &[Value<'_>], apply: fn(i64, i64) -> Option<i64>) -> Output {
     apply(args[0].to_time()?, args[1].to_number()?.to_i64()).map(Value::time)
 }
@@ -176,14 +237,25 @@ fn to_whole(value: &Value<'_>, round: fn(f64) -> f64, carry: fn(i128, i128) -> i
     })
 }
 
-/// Rounds half away from zero.
+/// Rounds half away from zero. Negative digits round to tens, hundreds and so on.
 fn round(args: &[Value<'_>], _: &Budget) -> Output {
     /// Floats from here on have no fraction.
     const WHOLE: f64 = (1u64 << 52) as f64;
-    let digits = args.get(1).map_or(Some(0.0), float)?.clamp(0.0, 30.0);
-    if let Number::Decimal(number) = args[0].to_number()? {
-        let carry = |rest: i128, unit: i128| if rest.abs() >= unit - rest.abs() { rest.signum() } else { 0 };
-        return Some(Number::Decimal(number.shorten(digits as u32, carry)).into());
+    let digits = args.get(1).map_or(Some(0.0), float)?.clamp(-30.0, 30.0).trunc();
+    let carry = |rest: i128, unit: i128| if rest.abs() >= unit - rest.abs() { rest.signum() } else { 0 };
+    match args[0].to_number()? {
+        Number::Float(number) if digits < 0.0 => {
+            let unit = 10f64.powi(-digits as i32);
+            return Some(Value::Float((number / unit).round() * unit + 0.0));
+        }
+        number if digits < 0.0 => {
+            let zeros = -digits as u32;
+            let units = number.to_fixed()?.multiply(Fixed::new(1, zeros))?.shorten(0, carry);
+            let rounded = units.multiply(Fixed::new(10_i128.pow(zeros), 0))?;
+            return Some(from_json::number(&rounded.to_string()).into_owned());
+        }
+        Number::Decimal(number) => return Some(Number::Decimal(number.shorten(digits as u32, carry)).into()),
+        Number::Int(_) | Number::Float(_) => {}
     }
     let (number, scale) = (float(&args[0])?, 10f64.powi(digits as i32));
     Some(Value::Float(if (number * scale).abs() < WHOLE { (number * scale).round() / scale } else { number }))

@@ -78,6 +78,7 @@ pub(crate) enum Warning {
     Unconvertible,
     NumbersAsText,
     AmbiguousUnit,
+    Truncated,
 }
 
 pub(crate) struct Input<'a> {

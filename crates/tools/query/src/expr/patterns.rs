@@ -24,6 +24,20 @@ impl Pattern {
         budget.read(text.len().saturating_mul(self.steps_per_byte) / STEPS_PER_COST)?;
         Some(self.regex.is_match(text))
     }
+
+    /// Returns what a group matches in the first match, or the empty text.
+    pub(super) fn capture<'a>(&self, text: &'a str, group: usize, budget: &Budget) -> Option<&'a str> {
+        // Each step also copies the positions of the groups.
+        budget.read(text.len().saturating_mul(self.steps_per_byte).saturating_mul(self.groups()))?;
+        Some(
+            self.regex.captures(text).and_then(|groups| groups.get(group)).map_or("", |found| found.as_str()),
+        )
+    }
+
+    /// Includes the whole match, which is group 0.
+    pub(crate) fn groups(&self) -> usize {
+        self.regex.captures_len()
+    }
 }
 
 impl PartialEq for Pattern {

@@ -10,13 +10,20 @@ use model::clamp;
 use super::{Input, Path, Paths};
 
 /// The text of each [`Warning`](super::Warning), before and after the number of records.
-const TEXTS: [(&str, &str); 6] = [
+const TEXTS: [(&str, &str); 7] = [
     ("the fields of", "were read as null, because the data is not JSON and was not decoded"),
     ("NaN in", "was read as null"),
     ("values in", "could not be compared, because their types differ"),
     ("values in", "were read as null, because an operator, function or aggregate cannot use them"),
     ("text in", "looks like numbers but was ordered as text: compare it with a number, or cast it in SQL"),
-    ("times in", "were compared with a number whose unit is ambiguous: write it as ISO 8601 text"),
+    (
+        "times in",
+        "are numbers, or were compared with one, whose unit is ambiguous: write ISO 8601 text, or to_timestamp(SECONDS) in SQL",
+    ),
+    (
+        "a division in",
+        "dropped a fraction, because / of whole numbers and % are whole: write a * 1.0 / b to keep it",
+    ),
 ];
 
 /// The warnings on all records of a search, which may read several partitions at once.

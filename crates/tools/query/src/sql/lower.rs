@@ -6,8 +6,11 @@ mod paths;
 use sqlparser::ast::{self, BinaryOperator as Binary, UnaryOperator as Unary};
 
 use super::syntax::shorten;
+pub(super) use super::tokens::unsupported;
 use crate::Value;
-use crate::expr::{Arithmetic, Budget, Comparison, Expr, Input, Op, Part, Paths, Patterns, functions};
+use crate::expr::{
+    Arithmetic, Budget, Comparison, Expr, Input, Op, Part, Paths, Pattern, Patterns, Warning, functions,
+};
 use crate::plan::{Aggregate, AggregateKind};
 use crate::value::{from_json, relative_time, time_literal};
 
@@ -62,10 +65,6 @@ pub(super) struct Lowering<'a> {
     depth: usize,
     operations: usize,
     literal_bytes: usize,
-}
-
-pub(super) fn unsupported(feature: &str) -> String {
-    format!("{feature} is not supported")
 }
 
 /// Fails with the name of the first feature that is used.
@@ -216,7 +215,11 @@ impl<'a> Lowering<'a> {
         let input = Input::of_columns(&[], self.budget.clone());
         let value = call.evaluate(&input).into_owned();
         self.budget.update(&input.budget);
-        if input.budget.is_exhausted() { Err(Budget::EXHAUSTED.to_owned()) } else { Ok(Expr::Literal(value)) }
+        if input.budget.is_exhausted() {
+            return Err(Budget::EXHAUSTED.to_owned());
+        }
+        // Only an evaluation for a record can warn.
+        Ok(if input.warnings() & (1 << Warning::Truncated as u8) == 0 { Expr::Literal(value) } else { call })
     }
 
     fn is_time(&self, expr: &Expr) -> bool {
@@ -308,6 +311,11 @@ impl<'a> Lowering<'a> {
         flags: &str,
         scope: Scope,
     ) -> Result<Expr, String> {
+        let pattern = self.pattern(pattern, flags, scope)?;
+        self.apply(Op::Regex(pattern), &[text], scope)
+    }
+
+    fn pattern(&mut self, pattern: &'a ast::Expr, flags: &str, scope: Scope) -> Result<Pattern, String> {
         let Expr::Literal(Value::Text(pattern)) = self.lower(pattern, scope)? else {
             return Err("a regular expression must be a string in single quotes".to_owned());
         };
@@ -315,8 +323,7 @@ impl<'a> Lowering<'a> {
         if self.pattern_bytes > PATTERN_BYTES_MAX {
             return Err(format!("the regular expressions are longer than {} KiB", PATTERN_BYTES_MAX >> 10));
         }
-        let pattern = self.patterns.compile(&format!("{flags}{pattern}")).map_err(|error| shorten(&error))?;
-        self.apply(Op::Regex(pattern), &[text], scope)
+        self.patterns.compile(&format!("{flags}{pattern}")).map_err(|error| shorten(&error))
     }
 }
 

@@ -27,6 +27,17 @@ const UNSUPPORTED: [(&str, &str); 9] = [
     ("into collate within for tablesample pivot unpivot prewhere connect grouping using xor", "this clause"),
 ];
 
+pub(super) fn unsupported(feature: &str) -> String {
+    let hint = match feature {
+        "a join" | "a subquery" => {
+            ": make the topic a table with `ottla table enable`, and query that with DuckDB"
+        }
+        "within group" => ": write quantile_cont(x, 0.95) or quantile_disc(x, 0.95)",
+        _ => "",
+    };
+    format!("{feature} is not supported{hint}")
+}
+
 /// The `from` clause.
 #[derive(Debug)]
 pub(super) struct Source {
@@ -57,7 +68,7 @@ pub(super) fn prepare(
         if is_word(&tokens, at, "select") {
             return Err(unsupported_near(&tokens[..at], at).unwrap_or_else(|| match tokens[at - 1].token {
                 Token::SemiColon => "expected only one statement".to_owned(),
-                _ => "a subquery is not supported".to_owned(),
+                _ => unsupported("a subquery"),
             }));
         }
         // The parser would take these for an alias.

@@ -7,11 +7,11 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 
 use super::{DAY_NS, Value, decimal, number_in};
-use crate::time::{MILLISECOND_NS, MILLISECONDS_END, date_time_ns};
+use crate::time::{MILLISECOND_NS, MILLISECONDS_END, SECONDS_START, date_time_ns};
 
 /// A smaller number that is compared with a date counts days. As milliseconds, it would be in the first hours of 1970.
 const DAYS_END: u64 = 10_000_000;
-/// A smaller number is milliseconds, also for a time with a finer unit. That covers the years 1653 to 2286.
+/// A smaller number is seconds or milliseconds, also for a time with a finer unit. That covers the years 1653 to 2286.
 const USUAL_MS_END: u64 = 10_000_000_000_000;
 /// The end of the year 9999, which is a common way to write "never".
 const CALENDAR_MS_END: u64 = 253_402_300_800_000;
@@ -82,10 +82,15 @@ impl Value<'_> {
 
     fn compare_with_text(&self, text: &str) -> Option<Ordering> {
         match self {
-            Self::Text(own) => Some(match date_time_ns(text).and_then(|ns| Some((date_time_ns(own)?, ns))) {
-                Some((a, b)) => a.cmp(&b),
-                None => (**own).cmp(text),
-            }),
+            Self::Text(own) => {
+                // JSON has 64-bit Unix times in quotes, to keep their digits.
+                let unix_ns = |text: &str| number_in(text).filter(|it| !it.has_doubtful_unit())?.to_time_ns();
+                let times = match (date_time_ns(own), date_time_ns(text)) {
+                    (None, None) => None,
+                    (a, b) => a.or_else(|| unix_ns(own)).zip(b.or_else(|| unix_ns(text))),
+                };
+                Some(times.map_or_else(|| (**own).cmp(text), |(a, b)| a.cmp(&b)))
+            }
             Self::Json(own) => Some((**own).cmp(text)),
             // Protobuf's JSON shows bytes in base64.
             Self::Bytes(own) if STANDARD.decode(text).is_ok_and(|bytes| bytes == **own) => {
@@ -97,8 +102,8 @@ impl Value<'_> {
         }
     }
 
-    /// Compares a time with Unix milliseconds. A number that makes no sense as those is in the unit in which a schema
-    /// stores times, and in which `ottla consume` prints them: days, microseconds or nanoseconds.
+    /// Compares a time with a Unix time. If a schema stores the time in days, microseconds or nanoseconds, a number that fits that unit
+    /// has it, because `ottla consume` prints it so.
     fn compare_with_number(&self, number: &Value<'_>) -> Option<Ordering> {
         let ns = self.to_time_ns()?;
         if let Some(unit_ns) = self.fine_unit_ns()
@@ -107,15 +112,27 @@ impl Value<'_> {
         {
             return Some(ns.cmp(&(i128::from(count) * unit_ns)));
         }
-        let Value::Int(count) = number else { return Some(ns.cmp(&number.to_time_ns()?)) };
-        let unit_ns = match count.unsigned_abs() {
-            ..DAYS_END if matches!(self, Self::Date(_)) => DAY_NS,
-            ..MILLISECONDS_END => MILLISECOND_NS,
-            _ if (ns / MILLISECOND_NS).unsigned_abs() >= MILLISECONDS_END.into() => MILLISECOND_NS,
-            MILLISECONDS_END..1_000_000_000_000_000_000 => 1_000,
-            _ => 1,
+        let other_ns = match number {
+            Value::Int(days) if matches!(self, Self::Date(_)) && days.unsigned_abs() < DAYS_END => {
+                i128::from(*days) * DAY_NS
+            }
+            _ if self.is_remote_time() => number.to_number()?.to_ns(),
+            _ => number.to_time_ns()?,
         };
-        Some(ns.cmp(&(i128::from(*count) * unit_ns)))
+        Some(ns.cmp(&other_ns))
+    }
+
+    /// Returns whether this time is so close to 1970, or so far from it, that only milliseconds make sense for it.
+    fn is_remote_time(&self) -> bool {
+        let ms = self.to_time_ns().map_or(0, |ns| (ns / MILLISECOND_NS).unsigned_abs());
+        !(u128::from(10 * SECONDS_START)..MILLISECONDS_END.into()).contains(&ms)
+    }
+
+    /// Returns whether this is a number that could count more than one unit as a Unix time.
+    pub(crate) fn has_doubtful_unit(&self) -> bool {
+        let count =
+            (!self.is_time()).then(|| self.to_number()).flatten().map_or(0, |it| it.to_i64().unsigned_abs());
+        (1..SECONDS_START).contains(&count) || (CALENDAR_MS_END + 1..MILLISECONDS_END).contains(&count)
     }
 
     /// Returns the unit of a time that its schema stores in microseconds or nanoseconds.
@@ -126,9 +143,16 @@ impl Value<'_> {
 
     /// Returns whether this is a time, and `other` a number that may count another unit than [`Self::compare`] assumes.
     pub(crate) fn is_unit_ambiguous(&self, other: &Value<'_>) -> bool {
-        let Self::Time(ns, _) = self else { return false };
+        let ns = match self {
+            Self::Time(ns, _) => ns,
+            Self::Text(text) if other.is_number() => {
+                return date_time_ns(text).is_some_and(|ns| Value::time_ns(ns).is_unit_ambiguous(other));
+            }
+            _ => return false,
+        };
         let Some(number) = (!other.is_time()).then(|| other.to_number()).flatten() else { return false };
         match (self.fine_unit_ns(), number.to_i64().unsigned_abs()) {
+            (_, 1..SECONDS_START) if !self.is_remote_time() => true,
             // The time itself is stored as such a small number.
             (Some(unit_ns), 1..USUAL_MS_END) => {
                 (1..u128::from(USUAL_MS_END)).contains(&(ns / unit_ns).unsigned_abs())

@@ -8,16 +8,34 @@ use crate::expr::calendar::{self, Interval};
 use crate::expr::{Arithmetic, Expr, Function, Op, functions};
 use crate::plan::{Aggregate, AggregateKind};
 use crate::sql::syntax::shorten;
+use crate::value::Number;
 
-const AGGREGATES: [(&str, AggregateKind); 5] = [
+const AGGREGATES: [(&str, AggregateKind); 12] = [
     ("count", AggregateKind::Count),
     ("sum", AggregateKind::Sum),
     ("avg", AggregateKind::Avg),
     ("min", AggregateKind::Min),
     ("max", AggregateKind::Max),
+    ("median", AggregateKind::Quantile { share: 0.5, is_continuous: true }),
+    ("quantile_cont", AggregateKind::Quantile { share: 0.5, is_continuous: true }),
+    ("quantile_disc", AggregateKind::Quantile { share: 0.5, is_continuous: false }),
+    ("arg_min", AggregateKind::ArgMin),
+    ("min_by", AggregateKind::ArgMin),
+    ("arg_max", AggregateKind::ArgMax),
+    ("max_by", AggregateKind::ArgMax),
 ];
 /// The functions that are not in [`functions::NAMED`].
-const SPECIAL: [&str; 7] = ["now", "coalesce", "ifnull", "iif", "date_trunc", "time_bucket", "date_part"];
+const SPECIAL: [&str; 9] = [
+    "now",
+    "coalesce",
+    "ifnull",
+    "iif",
+    "date_trunc",
+    "time_bucket",
+    "date_part",
+    "regexp_matches",
+    "regexp_extract",
+];
 
 impl<'a> Lowering<'a> {
     pub(super) fn special(&mut self, expr: &'a ast::Expr, scope: Scope) -> Result<Expr, String> {
@@ -93,6 +111,29 @@ impl<'a> Lowering<'a> {
                     _ => Err(format!("the first argument of {name}() must be a string in single quotes")),
                 };
             }
+            ("year" | "quarter" | "month" | "week" | "day" | "hour" | "minute" | "second", [time]) => {
+                let time = self.lower(time, scope)?;
+                return self.date_part(name, time);
+            }
+            ("regexp_matches", [text, pattern]) => return self.regex(text, pattern, "", scope),
+            ("regexp_extract", [text, pattern, group @ ..]) if group.len() < 2 => {
+                let pattern = self.pattern(pattern, "", scope)?;
+                let group = match self.lower_all(group.iter().copied(), scope)?[..] {
+                    [] => Some(0),
+                    [Expr::Literal(Value::Int(group))] => {
+                        usize::try_from(group).ok().filter(|group| *group < pattern.groups())
+                    }
+                    _ => None,
+                };
+                let wrong = || {
+                    format!(
+                        "the group of regexp_extract() must be a number from 0 to {}",
+                        pattern.groups() - 1
+                    )
+                };
+                let group = group.ok_or_else(wrong)?;
+                return self.apply(Op::Capture(pattern, group), &[text], scope);
+            }
             _ if SPECIAL.contains(&name) => return Err(wrong_arguments(name, arguments.len())),
             _ => {
                 let operands = self.lower_all(arguments.iter().copied(), scope)?;
@@ -114,7 +155,7 @@ impl<'a> Lowering<'a> {
     fn aggregate(
         &mut self,
         name: &str,
-        aggregate: Aggregate,
+        mut aggregate: Aggregate,
         arguments: &[Option<&'a ast::Expr>],
         filter: Option<&'a ast::Expr>,
         scope: Scope,
@@ -124,11 +165,30 @@ impl<'a> Lowering<'a> {
             return Err(format!("the aggregate {name}() is not allowed in {clause}{hint}"));
         }
         let scope = Scope::record("another aggregate");
-        let mut argument = match arguments {
-            [Some(argument)] => self.lower(argument, scope)?,
-            [] | [None] if aggregate == (Aggregate { kind: AggregateKind::Count, is_distinct: false }) => {
-                int(1)
+        let mut wanted = Vec::new();
+        let mut argument = match (aggregate.kind, arguments) {
+            (AggregateKind::ArgMin | AggregateKind::ArgMax, _) => {
+                let ([Some(result), Some(argument)], false) = (arguments, aggregate.is_distinct) else {
+                    return Err(format!(
+                        "{name}() takes the result and the value to compare, without distinct"
+                    ));
+                };
+                wanted.push((
+                    Aggregate { kind: AggregateKind::Argument, ..aggregate },
+                    self.lower(result, scope)?,
+                ));
+                self.lower(argument, scope)?
             }
+            (AggregateKind::Quantile { is_continuous, .. }, _) if name != "median" => {
+                let wrong = || format!("{name}() takes an expression and a number from 0 to 1");
+                let [Some(argument), Some(share)] = arguments else { return Err(wrong()) };
+                let Expr::Literal(share) = self.lower(share, scope)? else { return Err(wrong()) };
+                let share = share.to_number().map(Number::to_f64).filter(|share| (0.0..=1.0).contains(share));
+                aggregate.kind = AggregateKind::Quantile { share: share.ok_or_else(wrong)?, is_continuous };
+                self.lower(argument, scope)?
+            }
+            (_, [Some(argument)]) => self.lower(argument, scope)?,
+            (AggregateKind::Count, [] | [None]) if !aggregate.is_distinct => int(1),
             _ => return Err(format!("{name}() takes one expression")),
         };
         if let Some(filter) = filter {
@@ -136,11 +196,13 @@ impl<'a> Lowering<'a> {
             argument =
                 Expr::Call(Op::Case { has_operand: false }, vec![self.lower(filter, scope)?, argument]);
         }
-        let wanted = (aggregate, argument);
-        Ok(Expr::Column(self.aggregates.iter().position(|known| *known == wanted).unwrap_or_else(|| {
-            self.aggregates.push(wanted);
-            self.aggregates.len() - 1
-        })))
+        wanted.push((aggregate, argument));
+        let count = wanted.len();
+        let first = self.aggregates.windows(count).position(|known| known == wanted).unwrap_or_else(|| {
+            self.aggregates.extend(wanted);
+            self.aggregates.len() - count
+        });
+        Ok(Expr::Column(first + count - 1))
     }
 
     /// Takes the text, the pattern, and optionally the escape character.
@@ -198,7 +260,9 @@ impl<'a> Lowering<'a> {
         let Interval { months, ms } = interval_of(interval)?;
         let mut time = self.lower(time, scope)?;
         self.parse_time_literal(&mut time)?;
-        if months != 0 {
+        if months == 0 {
+            time = self.call(Op::Function(&functions::BEFORE_INTERVAL), vec![time])?;
+        } else {
             time = self
                 .call(Op::Function(&functions::ADD_MONTHS), vec![time, int(months.saturating_mul(sign))])?;
         }
