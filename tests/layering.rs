@@ -55,7 +55,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
     ("health", &["balancer", "diagnosis", "findings", "model", "protocol", "client"]),
     ("record-codec", &["model", "protocol", "client", "schema-formats"]),
     ("query", &["model", "client", "schema-formats", "units"]),
-    ("redrive", &["model", "protocol", "client", "query", "record-codec"]),
+    ("redrive", &["model", "protocol", "config", "client", "query", "record-codec"]),
     ("command-support", &["model", "config", "platform", "client", "query"]),
     (
         "record-commands",

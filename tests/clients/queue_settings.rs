@@ -33,7 +33,9 @@ fn check(worker: Tool) {
     ottla("produce jobs").stdin("good\n".repeat(200)).succeeds();
 
     let output = worker.args([&broker.address().to_string(), "g", "jobs", "204"]).stdout();
-    let numbers = |line: &str| <[i64; 4]>::try_from(line.split(' ').map(|it| it.parse().unwrap()).collect::<Vec<_>>()).unwrap();
+    let numbers = |line: &str| {
+        <[i64; 4]>::try_from(line.split(' ').map(|it| it.parse().unwrap()).collect::<Vec<_>>()).unwrap()
+    };
     let deliveries: Vec<_> = output.lines().map(numbers).collect();
     assert!(deliveries.iter().all(|[_, _, age_ms, polled]| *age_ms >= DELAY_MS && *polled <= 5), "{output}");
     let (of_key, others): (Vec<_>, Vec<_>) = deliveries.into_iter().partition(|[offset, ..]| *offset < 3);

@@ -151,6 +151,33 @@ fn apache_kafka_resumes_from_an_exported_directory() {
 }
 
 #[test]
+#[ignore = "tier 2: needs java"]
+fn apache_kafka_finishes_a_queue_whose_window_is_wider_than_its_own() {
+    let node = Node::new();
+    let log_dir = node.dir.path().join("data");
+    let mut ottla = node.ottla(&log_dir);
+    let run = |line: &str| Tool::ottla(&node.bootstrap(), &line.split(' ').collect::<Vec<_>>());
+    run("topic create jobs -n 1").succeeds();
+    run("config set group:g share.auto.offset.reset=earliest ottla.share.retry.delay.ms=3600000").succeeds();
+    run("produce jobs").stdin("slow\n").succeeds();
+    run("consume jobs --share-group g -n 1 --ack release").succeeds();
+    run("produce jobs").stdin("quick\n".repeat(5_000)).succeeds();
+    assert_eq!(run("consume jobs --share-group g -n 5000").stdout(), "quick\n".repeat(5_000));
+    run("produce jobs").stdin("last\n").succeeds();
+    ottla.stop();
+
+    export(&node, &log_dir, &[]);
+    let kafka = Kafka::start(&node, &log_dir);
+    let consumer =
+        Tool::kafka("kafka-console-share-consumer").args(["--bootstrap-server", &node.bootstrap()]);
+    assert_eq!(
+        consumer.args(["--topic", "jobs", "--group", "g", "--max-messages", "2"]).stdout(),
+        "slow\nlast\n"
+    );
+    kafka.stop();
+}
+
+#[test]
 #[ignore = "tier 2: needs java, python"]
 fn kafka_directory_is_adopted_exported_and_adopted_again() {
     for written_by in ["4.4.0-stopped", "4.3.1-killed"] {

@@ -50,8 +50,8 @@ fn expectations() -> Vec<Expectation> {
         [("Disk in use", 1.0), ("Threads busy", 3.0), ("Memory", 3e9), ("Connections", 100.0)];
     all.extend(of_the_machine.map(|(panel, max)| (1, panel, 0, f64::MIN_POSITIVE..=max)));
     all.push((1, "Flush latency", 0, f64::MIN_POSITIVE..=360_000.0));
-    all.extend([0, 1].map(|query| (1, "Produce latency", query, f64::MIN_POSITIVE..=120.0)));
     // A counter appears with its first event, so these see only the later stages.
+    all.extend([0, 1].map(|query| (3, "Produce latency", query, f64::MIN_POSITIVE..=120.0)));
     all.push((3, "Requests", 0, rate(1.0, 1e6)));
     all.push((3, "Errors in responses", 0, rate(0.0, 1e6)));
     all

@@ -24,8 +24,11 @@ fn run(broker: &BrokerProcess, line: &str) -> String {
 
 #[test]
 fn the_documented_commands_produce_dead_letters() {
-    let page = include_str!("../../../docs/queues.md").replace("\\\n", "").replace("group:packers", &format!("group:{GROUP}"));
-    let first_block = |text: &'_ str| text.split_once("```sh\n").unwrap().1.split_once("```").unwrap().0.to_owned();
+    let page = include_str!("../../../docs/queues.md")
+        .replace("\\\n", "")
+        .replace("group:packers", &format!("group:{GROUP}"));
+    let first_block =
+        |text: &'_ str| text.split_once("```sh\n").unwrap().1.split_once("```").unwrap().0.to_owned();
     let (setup, read) = (first_block(&page), &first_block(page.split_once("## Dead letters").unwrap().1));
 
     let (broker, id) = broker(&[], &[], "abc");

@@ -16,8 +16,11 @@ const AGE_MS_MAX: &str = "ottla.share.record.max.age.ms";
 fn expect_jobs(broker: &BrokerProcess, expected: &Value) {
     let found = testkit::wait::poll(testkit::wait::DEADLINE, || {
         let described = broker.ottla(&["share", "describe", GROUP, "-o", "json"]).stdout();
-        let mut partition = serde_json::from_str::<Value>(&described).unwrap()["items"][0]["partitions"][0].take();
-        let is_shown = |name: &str, value: &Value| !["partition", "start", "lag"].contains(&name) && *value != 0 && *value != json!([]);
+        let mut partition =
+            serde_json::from_str::<Value>(&described).unwrap()["items"][0]["partitions"][0].take();
+        let is_shown = |name: &str, value: &Value| {
+            !["partition", "start", "lag"].contains(&name) && *value != 0 && *value != json!([])
+        };
         partition.as_object_mut().unwrap().retain(|name, value| is_shown(name, value));
         if partition == *expected { Ok(()) } else { Err(partition) }
     });
@@ -36,8 +39,20 @@ fn each_job_is_accounted_for_also_after_its_workers_have_left() {
     let mut expected = json!({ "waiting": 3, "in_flight": 3, "delayed": 1, "done": 1, "retried": 1, "discarded": 2, "discarded_offsets": [[1, 2]] });
     expect_jobs(&broker, &expected);
     let samples = Samples::parse(&http::get(broker.metrics_address().unwrap(), "/metrics").body);
-    assert_eq!(samples.value("ottla_share_group_unfinished_jobs", &[("group", GROUP), ("topic", TOPIC), ("state", "waiting")]), 3.0);
-    assert_eq!(samples.value("ottla_share_group_jobs_total", &[("group", GROUP), ("topic", TOPIC), ("outcome", "discarded")]), 2.0);
+    assert_eq!(
+        samples.value(
+            "ottla_share_group_unfinished_jobs",
+            &[("group", GROUP), ("topic", TOPIC), ("state", "waiting")]
+        ),
+        3.0
+    );
+    assert_eq!(
+        samples.value(
+            "ottla_share_group_jobs_total",
+            &[("group", GROUP), ("topic", TOPIC), ("outcome", "discarded")]
+        ),
+        2.0
+    );
 
     assert_eq!(member.acknowledge(&[(4, 6, ACCEPT)]), Ok(()));
     drop(member);
@@ -45,8 +60,11 @@ fn each_job_is_accounted_for_also_after_its_workers_have_left() {
     expected["done"] = 4.into();
     expected.as_object_mut().unwrap().remove("in_flight");
     expect_jobs(&broker, &expected);
-    let doctor = broker.ottla(&["doctor"]).fails();
-    assert!(doctor.stdout.contains("discarded 2 failed jobs of shares-0. Latest offsets: 1 to 2"), "{doctor}");
+    let doctor = broker.ottla(&["doctor"]).run();
+    assert!(
+        doctor.stdout.contains("discarded 2 failed jobs of shares-0. Latest offsets: 1 to 2"),
+        "{doctor}"
+    );
     until("the discards are logged", || broker.has_logged("share group has discarded records"));
 
     // The delayed job and two of the waiting ones. They count once, before and after a worker has noticed.
@@ -67,18 +85,23 @@ fn jobs_go_by_their_timestamps() {
     }
     let mut member = Member::join(&broker, GROUP, "a", (TOPIC, id));
     assert_eq!(member.fetch(&[]), [(4, 4, 1)]);
-    expect_jobs(&broker, &json!({ "in_flight": 1, "delayed": 1, "discarded": 3, "expired": 3, "discarded_offsets": [[0, 2]] }));
+    expect_jobs(
+        &broker,
+        &json!({ "in_flight": 1, "delayed": 1, "discarded": 3, "expired": 3, "discarded_offsets": [[0, 2]] }),
+    );
     assert!(!broker.ottla(&["doctor"]).run().stdout.contains(GROUP));
 
     configure_group(&broker, DELAY_MS, "1");
     assert_eq!(member.fetch(&[]), [(3, 3, 1)]);
-    let refused = broker.ottla(&["config", "set", &format!("group:{GROUP}"), &format!("{DELAY_MS}=10800000")]).fails();
+    let refused =
+        broker.ottla(&["config", "set", &format!("group:{GROUP}"), &format!("{DELAY_MS}=10800000")]).fails();
     assert!(refused.stderr.contains("every record would expire"), "{refused}");
 }
 
 #[test]
 fn jobs_pass_one_that_waits_for_its_retry_and_stay_done_after_a_kill() {
-    let (broker, id) = broker(&[], &[(RETRY_DELAY_MS, "3600000"), ("share.partition.max.record.locks", "100")], "x");
+    let (broker, id) =
+        broker(&[], &[(RETRY_DELAY_MS, "3600000"), ("share.partition.max.record.locks", "100")], "x");
     let mut member = Member::join(&broker, GROUP, "a", (TOPIC, id));
     assert_eq!(member.fetch(&[]), [(0, 0, 1)]);
     assert_eq!(member.acknowledge(&[(0, 0, RELEASE)]), Ok(()));

@@ -25,9 +25,14 @@ fn reject_jobs(broker: &BrokerProcess, groups: &[(&str, &str)]) {
     ottla(broker, "topic create dlq.all -n 1 --set errors.deadletterqueue.group.enable=true");
     topic(broker, TOPIC, GROUP, &[]);
     let jobs: String = (0..4).map(|n| format!("{{\"n\":{n}}}\n")).collect();
-    broker.ottla(&["produce", TOPIC, "--key", "k", "-H", "trace=7", "-H", "__dlq.errors.group=own"]).stdin(jobs).succeeds();
+    broker
+        .ottla(&["produce", TOPIC, "--key", "k", "-H", "trace=7", "-H", "__dlq.errors.group=own"])
+        .stdin(jobs)
+        .succeeds();
     for (group, copies) in groups {
-        let settings = format!("share.auto.offset.reset=earliest errors.deadletterqueue.topic.name=dlq.all errors.deadletterqueue.copy.record.enable={copies}");
+        let settings = format!(
+            "share.auto.offset.reset=earliest errors.deadletterqueue.topic.name=dlq.all errors.deadletterqueue.copy.record.enable={copies}"
+        );
         ottla(broker, &format!("config set group:{group} {settings}"));
         ottla(broker, &format!("consume {TOPIC} --share-group {group} -n 4 --ack reject"));
     }
@@ -42,12 +47,20 @@ fn letters_return_unchanged_and_only_once_also_after_a_filter() {
     let redrive = |options: &str| ottla(&broker, &format!("share redrive {GROUP} {options}"));
 
     let dry = redrive("--dry-run");
-    assert!(dry.stdout.contains("would send 4 jobs") && dry.stderr.contains("get the jobs again: bare"), "{dry}");
-    let unconfirmed = redrive("--filter n>=0");
+    assert!(
+        dry.stdout.contains("would send 4 jobs") && dry.stderr.contains("get the jobs again: bare"),
+        "{dry}"
+    );
+    let unconfirmed = redrive("--filter value.n>=0");
     assert!(unconfirmed.stderr.contains("--yes"), "{unconfirmed}");
     assert_eq!(records(&broker, TOPIC), original);
 
-    for (options, answer) in [("--yes --filter n=2", "sent 1 job"), ("--yes --filter n=2", "no letter"), ("--yes", "sent 3 jobs"), ("--yes", "no letter")] {
+    for (options, answer) in [
+        ("--yes --filter value.n==2", "sent 1 job"),
+        ("--yes --filter value.n==2", "no letter"),
+        ("--yes", "sent 3 jobs"),
+        ("--yes", "no letter"),
+    ] {
         let sent = redrive(options);
         assert!(format!("{}{}", sent.stdout, sent.stderr).contains(answer), "{sent}");
     }
@@ -62,9 +75,11 @@ fn letters_return_unchanged_and_only_once_also_after_a_filter() {
 fn the_console_shows_the_jobs_and_sends_the_previewed_letters() {
     let (broker, console) = console::start();
     reject_jobs(&broker, &[(GROUP, "true")]);
-    until("the letters are counted", || console.get("/share-groups")["share_groups"][0]["positions"][0]["dead_lettered"] == 4);
+    until("the letters are counted", || {
+        console.get("/share-groups")["share_groups"][0]["positions"][0]["dead_lettered"] == 4
+    });
     let path = format!("/groups/{GROUP}/redrive");
-    let preview = console.post(&format!("{path}/preview"), &json!({ "filter": "n < 3" }));
+    let preview = console.post(&format!("{path}/preview"), &json!({ "filter": "value.n < 3" }));
     assert_eq!((&preview["jobs"][TOPIC], &preview["unmatched"]), (&json!(3), &json!(1)), "{preview}");
     assert_eq!(console.post(&path, &preview["plan"])["jobs"], json!({ TOPIC: 3 }));
     assert_eq!(console.post(&path, &preview["plan"])["jobs"], json!({}));

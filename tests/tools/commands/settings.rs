@@ -19,10 +19,10 @@ fn own_keys_have_a_value_before_they_are_set() {
         format!("{} {}", items["items"][0]["value"], items["items"][0]["source"])
     };
     assert_eq!(value("group:g ottla.share.retry.delay.ms"), r#""0" "default""#);
-    assert_eq!(value("topic:orders ottla.erase.last.tombstone"), r#""true" "default""#);
-    ottla(&broker, "config set topic:orders ottla.erase.last.tombstone=false");
+    assert_eq!(value("topic:orders ottla.erase.last.tombstone"), r#""false" "default""#);
+    ottla(&broker, "config set topic:orders ottla.erase.last.tombstone=true");
     wait::until("the topic has its own value", || {
-        value("topic:orders ottla.erase.last.tombstone") == r#""false" "topic""#
+        value("topic:orders ottla.erase.last.tombstone") == r#""true" "topic""#
     });
 }
 

@@ -28,7 +28,7 @@ pub(crate) enum ShareVerb {
     Seek(SeekArgs),
     /// Send a share group's dead letters back to their topics, each one once
     #[command(
-        after_help = "Examples:\n  ottla share redrive packers --dry-run\n  ottla share redrive packers --filter \"country = 'NZ'\""
+        after_help = "Examples:\n  ottla share redrive packers --dry-run\n  ottla share redrive packers --filter 'value.amount > 100'"
     )]
     Redrive(redrive::RedriveArgs),
     /// Delete a share group that has no members

@@ -4,12 +4,13 @@ use std::time::Duration;
 
 use client::admin::configs::{self, Change, Details, Resource, ResourceKind};
 use client::{ClientError, Cluster, Topics};
+use config::keys::group_entity::{ERRORS_DEADLETTERQUEUE_TOPIC_NAME, OTTLA_SHARE_REDRIVE_POSITION};
 use futures_util::future::join_all;
 use model::BrokerId;
 use protocol::messages::describe_configs::{DescribeConfigsRequest, DescribeConfigsResource};
 
-const TOPIC: &str = "errors.deadletterqueue.topic.name";
-const POSITION: &str = "ottla.share.redrive.position";
+const TOPIC: &str = ERRORS_DEADLETTERQUEUE_TOPIC_NAME.name();
+const POSITION: &str = OTTLA_SHARE_REDRIVE_POSITION.name();
 const SPREAD_TIMEOUT: Duration = Duration::from_secs(3);
 const SPREAD_INTERVAL: Duration = Duration::from_millis(10);
 

@@ -280,6 +280,27 @@ groups:
         annotations:
           summary: "{{ $value }} partitions of {{ $labels.instance }} have a hanging transaction, which blocks read_committed consumers"
           action: "`ottla txn list` shows the open transactions, and `ottla doctor` whether one must be aborted."
+      - alert: KafkaJobsDiscarded
+        expr: "ottla_share_group_last_discarded_offset"
+        for: 0m
+        labels: {severity: warning}
+        annotations:
+          summary: "Share group {{ $labels.group }} has discarded jobs of {{ $labels.topic }}-{{ $labels.partition }}, the last at offset {{ $value | printf \"%.0f\" }}"
+          action: "The jobs stay in the topic until retention deletes them, and `ottla share describe GROUP` shows their offsets. To keep further ones, give the group a dead-letter topic and an ottla.share.retry.delay.ms."
+      - alert: KafkaJobLocksExpire
+        expr: "ottla_share_group_locks_expiring"
+        for: 0m
+        labels: {severity: warning}
+        annotations:
+          summary: "Share group {{ $labels.group }}: the locks of worker {{ $labels.worker }} keep expiring"
+          action: "Its jobs may run twice. Unless the worker hangs, lower the group's ottla.share.delivery.max.records, or raise its share.record.lock.duration.ms."
+      - alert: KafkaQueueWindowFull
+        expr: "ottla_share_group_window_held_offset"
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Share group {{ $labels.group }} is held up at offset {{ $value | printf \"%.0f\" }} of {{ $labels.topic }}-{{ $labels.partition }}"
+          action: "Later jobs wait, so more workers cannot help. Find out why these do not finish, or raise the group's share.partition.max.record.locks."
       - alert: KafkaDeadLetterTopicMisconfigured
         expr: "max by (kafka_cluster, group) (ottla_share_group_dead_letter_topic_misconfigured) > 0"
         for: 5m

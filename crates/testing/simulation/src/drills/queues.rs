@@ -16,10 +16,14 @@ const GROUP: &str = "workers";
 
 /// Answers each job with `verdict`, or not at all. Never returns.
 async fn work(verdict: &Cell<Option<Acknowledgement>>) {
-    let mut worker = ShareConsumer::join(connect(&[1], Duration::from_secs(30)), GROUP, vec!["jobs".to_owned()]);
+    let mut worker =
+        ShareConsumer::join(connect(&[1], Duration::from_secs(30)), GROUP, vec!["jobs".to_owned()]);
     loop {
         for job in Box::pin(worker.next(200)).await.unwrap() {
-            verdict.get().into_iter().for_each(|it| worker.acknowledge(&job.topic, job.partition, job.offset, it));
+            verdict
+                .get()
+                .into_iter()
+                .for_each(|it| worker.acknowledge(&job.topic, job.partition, job.offset, it));
         }
         worker.commit().await.unwrap();
         sleep(Duration::from_secs(2)).await;
@@ -37,7 +41,8 @@ async fn start(drill: &Drill, settings: &[(&str, &str)]) {
 pub(super) async fn dead_letters(drill: &Drill) {
     start(drill, &[("errors.deadletterqueue.topic.name", "dlq.jobs")]).await;
     drill.create("dlq.jobs", &[1], &[]).await;
-    beside(work(&Cell::new(Some(Reject))), drill.fire(7, &[DEAD_LETTER_TOPIC, DEAD_LETTERS_DROPPED], &[])).await;
+    beside(work(&Cell::new(Some(Reject))), drill.fire(7, &[DEAD_LETTER_TOPIC, DEAD_LETTERS_DROPPED], &[]))
+        .await;
     drill.set(Topic, "dlq.jobs", &[("errors.deadletterqueue.group.enable", "true")]).await;
     drill.clear(5).await;
 }
@@ -64,7 +69,11 @@ pub(super) async fn failing_jobs(drill: &Drill) {
 }
 
 pub(super) async fn backlogs(drill: &Drill) {
-    start(drill, &[("ottla.share.delivery.delay.ms", "2400000"), ("share.partition.max.record.locks", "100")]).await;
+    start(
+        drill,
+        &[("ottla.share.delivery.delay.ms", "2400000"), ("share.partition.max.record.locks", "100")],
+    )
+    .await;
     let verdict = Cell::new(Some(Accept));
     drill.write("jobs", 150).await;
     beside(work(&verdict), drill.stay_quiet(45)).await;

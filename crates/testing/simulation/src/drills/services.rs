@@ -3,11 +3,11 @@
 use std::path::Path;
 use std::time::Duration;
 
+use client::SchemaRegistry;
 use client::admin::configs::ResourceKind::Topic;
 use client::admin::mirrors::{self, Action, Change, Connection};
 use client::admin::topics::{self, NewTopic};
 use client::schema_registry::Definition;
-use client::SchemaRegistry;
 use findings::checks::*;
 use model::BatchBuilder;
 

@@ -157,7 +157,8 @@ async fn check_expired(world: &World, ledger: &Ledger, progress: &Progress) -> R
     let letters = letters(world).await?;
     let lettered: BTreeSet<u64> = letters.iter().filter_map(|(_, id)| *id).collect();
     let received = progress.received.borrow();
-    let missing: Vec<u64> = ledger.placed_ids().difference(&received).copied().filter(|id| !lettered.contains(id)).collect();
+    let missing: Vec<u64> =
+        ledger.placed_ids().difference(&received).copied().filter(|id| !lettered.contains(id)).collect();
     let dropped_in = |line: &String| {
         let offset = |name| history::field(line, name).parse::<usize>().unwrap();
         offset("last") + 1 - offset("first")
@@ -165,7 +166,11 @@ async fn check_expired(world: &World, ledger: &Ledger, progress: &Progress) -> R
     let dropped: usize = history::lines_with("failed to write dead letters").iter().map(dropped_in).sum();
     let is_copy_failing = !history::lines_with("failed to copy records to a dead-letter queue").is_empty();
     let uncopied = letters.iter().filter(|(_, id)| id.is_none() && is_copy_failing).count();
-    if missing.len() > dropped + uncopied { Err(format!("the jobs {missing:?} were not received, and have no letter")) } else { Ok(()) }
+    if missing.len() > dropped + uncopied {
+        Err(format!("the jobs {missing:?} were not received, and have no letter"))
+    } else {
+        Ok(())
+    }
 }
 
 async fn check_letters(world: &World, progress: &Progress) -> Result<(), String> {
