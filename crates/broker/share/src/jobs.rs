@@ -44,8 +44,9 @@ impl Share {
         delay_ms: Option<i64>,
     ) -> Option<PartitionJobs> {
         let mut jobs = PartitionJobs { topic, partition: key.partition, ..PartitionJobs::default() };
-        let window = match &led {
-            Some(_) => self.window(&key).await,
+        let log = led.as_deref().and_then(log_of);
+        let window = match &log {
+            Some(log) => self.window(&key, log.start).await,
             None => None,
         };
         let statement = self.partitions.accounts.statement(Instant::now(), &key);
@@ -55,9 +56,7 @@ impl Share {
             jobs.counts = statement.counts;
             jobs.discarded_offsets = statement.discarded_offsets;
         }
-        if let Some(((partition, log), window)) =
-            led.as_ref().zip(led.as_deref().and_then(log_of)).zip(window)
-        {
+        if let (Some(partition), Some(log), Some(window)) = (&led, log, window) {
             // The next fetch will count these.
             jobs.counts.deleted += clamp::unsigned(log.start.0 - window.end.0.max(deleted_end));
             let young_from = match delay_ms.filter(|_| !window.ends_delayed) {
@@ -70,13 +69,13 @@ impl Share {
     }
 
     /// Returns the window of a share partition. For a closed one, it is as if the group had finished its records in order.
-    async fn window(&self, key: &SharePartitionKey) -> Option<WindowStatus> {
+    async fn window(&self, key: &SharePartitionKey, log_start: Offset) -> Option<WindowStatus> {
         let open = self.partitions.open_partition(&key.group_id, (key.topic_id, key.partition));
         if let Some(status) = open.and_then(|open| open.window_status(Instant::now())) {
             return Some(status);
         }
         let position = position(&self.states.read_summary_once(key).await.ok()?)?;
-        let delayed = self.partitions.retry_delays.pending(Instant::now(), key);
+        let delayed = self.partitions.retry_delays.pending(Instant::now(), key, log_start);
         Some(WindowStatus {
             delayed,
             end: Offset(position.0.saturating_add_unsigned(delayed)),

@@ -69,7 +69,7 @@ const DIAGNOSTICS_PERMISSIONS: &[Permission] = &[
     permission(Operation::Describe, ResourceType::Cluster, Refused)
         .when("for a broker's history and other users' clients"),
     permission(Operation::Describe, ResourceType::Topic, Other).when("for a topic's history"),
-    permission(Operation::Describe, ResourceType::Group, Hidden).when("for lag history and states"),
+    permission(Operation::Describe, ResourceType::Group, Hidden).when("for lag history, states and jobs"),
     permission(Operation::Describe, ResourceType::Topic, Hidden),
     permission(Operation::Read, ResourceType::Topic, Hidden).when("for the timestamps of records"),
 ];

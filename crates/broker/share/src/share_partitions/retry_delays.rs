@@ -10,7 +10,7 @@ use std::time::Duration;
 use coordinator::share::SharePartitionKey;
 use coordinator::share_partition::DelayedRecords;
 use metadata::MetadataDelta;
-use model::{BrokerId, Uuid};
+use model::{BrokerId, Offset, Uuid, clamp};
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
@@ -38,13 +38,13 @@ impl RetryDelays {
         (leadership.since, leadership.by_group.remove(&key.group_id).unwrap_or_default())
     }
 
-    /// Returns the number of records of a closed share partition that wait for a retry.
-    pub(crate) fn pending(&self, now: Instant, key: &SharePartitionKey) -> u64 {
+    /// Returns the number of records of a closed share partition that wait for a retry, and that the log still has.
+    pub(crate) fn pending(&self, now: Instant, key: &SharePartitionKey, log_start: Offset) -> u64 {
         let partitions = self.0.lock();
         let saved =
             partitions.get(&(key.topic_id, key.partition)).and_then(|it| it.by_group.get(&key.group_id));
         let pending = saved.into_iter().flatten().filter(|records| records.due > now);
-        pending.map(|records| records.offsets.end.abs_diff(records.offsets.start)).sum()
+        pending.map(|records| clamp::unsigned(records.offsets.end - records.offsets.start.max(log_start.0))).sum()
     }
 
     /// Keeps the delays of a share partition that is being closed, unless the leadership has moved.

@@ -289,6 +289,9 @@ fn is_detectable(fs: &SimFs, path: &Path, harm: Harm, recovery_point: i64) -> bo
     }
     let bytes = read_file(fs, path);
     let mut position = usize::from(bit / 8) % bytes.len();
+    if path.extension().is_some_and(|it| it == "timeindex") {
+        return !names_equal_batch(fs, path, bytes, (position, 1 << (bit % 8)));
+    }
     let batches = Batches::new(&bytes).map_while(Result::ok);
     for (header, batch) in batches.filter(|_| path.extension().is_some_and(|it| it == "log")) {
         if position < batch.len() {
@@ -297,6 +300,20 @@ fn is_detectable(fs: &SimFs, path: &Path, harm: Harm, recovery_point: i64) -> bo
         position -= batch.len();
     }
     true
+}
+
+/// Returns whether a flipped bit makes an entry of a time index name another batch with the same largest timestamp. A lookup checks
+/// an entry only against its batch.
+fn names_equal_batch(fs: &SimFs, path: &Path, mut index: Vec<u8>, (position, mask): (usize, u8)) -> bool {
+    index[position] ^= mask;
+    let (entry, log_path) = (index.chunks_exact(12).nth(position / 12), path.with_extension("log"));
+    let Some(entry) = entry.filter(|_| position % 12 >= 8 && fs.exists(&log_path)) else { return false };
+    let timestamp = i64::from_be_bytes(entry[..8].try_into().unwrap());
+    let base_offset: i64 = path.file_stem().unwrap().to_str().unwrap().parse().unwrap();
+    let offset = Offset(base_offset + i64::from(u32::from_be_bytes(entry[8..].try_into().unwrap())));
+    let log = read_file(fs, &log_path);
+    let mut headers = Batches::new(&log).map_while(Result::ok).map(|(header, _)| header);
+    headers.any(|it| (it.base_offset..it.next_offset()).contains(&offset) && it.max_timestamp == timestamp)
 }
 
 fn read_file(fs: &SimFs, path: &Path) -> Vec<u8> {

@@ -21,13 +21,16 @@ impl State {
     pub fn apply(&mut self, offset: i64, timestamp_ms: i64, key: Option<&[u8]>, value: Option<&[u8]>) {
         let key_hash = || key.map(|key| BuildHasherDefault::<DefaultHasher>::default().hash_one(key));
         let replacement = if self.malformed.is_empty() { None } else { key_hash() };
-        if let Some(index) =
-            self.malformed.iter().position(|it| replacement.is_some() && it.key_hash == replacement)
-        {
+        let replaced = self.malformed.iter().position(|it| replacement.is_some() && it.key_hash == replacement);
+        if let Some(index) = replaced {
             Arc::make_mut(&mut self.malformed).remove(index);
             self.malformed_count -= 1;
         }
         let Err(error) = self.try_apply(offset, timestamp_ms, key.unwrap_or_default(), value) else { return };
+        if replaced.is_some() && value.is_none() {
+            // This tombstone removes a record whose key is malformed.
+            return;
+        }
         self.reserve_readable_id(key.unwrap_or_default(), value.unwrap_or_default());
         self.malformed_count += 1;
         if self.malformed.len() < MALFORMED_MAX {

@@ -153,6 +153,7 @@ impl Log {
             log.is_checkpointed = facts.is_checkpointed();
             log.append_journaled(journaled, checkpointed_start, now)?;
         }
+        log.forget_deleted_transactions();
         log.check();
         Ok((log, report))
     }

@@ -48,6 +48,28 @@ impl Log {
         self.unseen_by_producers().is_none()
     }
 
+    /// Ends the transactions whose markers may lie in unseen batches before the log's start, and whose records are all deleted. No repair
+    /// brings those markers back, so the transactions would hold the last stable offset for good.
+    pub(super) fn forget_deleted_transactions(&mut self) {
+        let Some(stored) = self.stored.as_ref().filter(|it| it.derived.had_unknown_outcomes()) else {
+            return;
+        };
+        let start = self.earliest_offset();
+        let ends = stored.segments.iter().filter_map(|it| Some(it.unknown_outcomes.as_ref()?.end));
+        let Some(unseen_end) =
+            ends.filter(|end| stored.derived.snapshot_offset() < *end && *end <= start).max()
+        else {
+            return;
+        };
+        let deleted = self.producers.entries().filter(|it| {
+            it.current_txn_first_offset.is_some_and(|first| first < unseen_end)
+                && it.batches.back().is_none_or(|last| last.last_offset < start)
+        });
+        for producer_id in deleted.map(|it| it.producer_id).collect::<Vec<_>>() {
+            self.producers.forget_open_transaction(producer_id);
+        }
+    }
+
     /// Returns `Damaged` if a batch may repeat one that the producer state lacks, and that a repair can still bring back.
     pub(super) fn check_producers_known(&self, header: &BatchHeader) -> Result<(), StorageError> {
         match self.unseen_by_producers() {

@@ -154,6 +154,9 @@ impl Log {
         let is_news = offset > self.earliest_offset();
         self.tiered.iter_mut().for_each(|tiered| tiered.start = tiered.start.max(offset));
         self.log_start_offset = self.log_start_offset.max(offset);
+        if is_news {
+            self.forget_deleted_transactions();
+        }
         is_news
     }
 

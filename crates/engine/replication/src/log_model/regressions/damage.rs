@@ -192,3 +192,34 @@ fn a_log_that_recovery_has_synced_rolls_only_after_its_first_checkpoint() {
         ],
     );
 }
+
+#[test]
+fn a_transaction_ends_when_the_lost_segment_with_its_marker_is_deleted() {
+    let steps = [
+        write(3, false, 126),
+        write(1, false, 136),
+        write(2, false, 48),
+        Settle,
+        write(1, false, 106),
+        Fetch(100000),
+        Restart(Leader, PowerCut(117)),
+        Fetch(100000),
+        Commit { alone: true },
+        write(0, false, 229),
+        write(3, true, 175),
+        End(0),
+        End(2),
+        Fetch(100000),
+        End(1),
+        write(4, false, 134),
+        Backup(Leader, VolumeSnapshot(211)),
+        Fetch(300),
+        UncleanElection,
+        Commit { alone: true },
+        DeleteRecords(221),
+        Restore { has_leader: true },
+        Fetch(100000),
+        Fetch(100000),
+    ];
+    run(Topic { policy: Compact, timestamps: Ordered, segment_bytes: 400 }, &steps);
+}
