@@ -44,7 +44,9 @@ impl RetryDelays {
         let saved =
             partitions.get(&(key.topic_id, key.partition)).and_then(|it| it.by_group.get(&key.group_id));
         let pending = saved.into_iter().flatten().filter(|records| records.due > now);
-        pending.map(|records| clamp::unsigned(records.offsets.end - records.offsets.start.max(log_start.0))).sum()
+        pending
+            .map(|records| clamp::unsigned(records.offsets.end - records.offsets.start.max(log_start.0)))
+            .sum()
     }
 
     /// Keeps the delays of a share partition that is being closed, unless the leadership has moved.

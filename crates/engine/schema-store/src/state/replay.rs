@@ -21,7 +21,8 @@ impl State {
     pub fn apply(&mut self, offset: i64, timestamp_ms: i64, key: Option<&[u8]>, value: Option<&[u8]>) {
         let key_hash = || key.map(|key| BuildHasherDefault::<DefaultHasher>::default().hash_one(key));
         let replacement = if self.malformed.is_empty() { None } else { key_hash() };
-        let replaced = self.malformed.iter().position(|it| replacement.is_some() && it.key_hash == replacement);
+        let replaced =
+            self.malformed.iter().position(|it| replacement.is_some() && it.key_hash == replacement);
         if let Some(index) = replaced {
             Arc::make_mut(&mut self.malformed).remove(index);
             self.malformed_count -= 1;
