@@ -96,6 +96,8 @@ def daily_use(s: Session) -> None:
     s.start(f"{shlex.quote(sys.executable)} -u worker.py").expect("packed order 77\n").kill()
     s.run(block("queues.md#key-ordering"))
     s.run(block("queues.md#retry-delay"))
+    s.run(block("queues.md#delay-and-expiry"))
+    s.run(block("queues.md#send-letters-back"))
     s.run(block("queues.md#dead-letters"))
     s.run(block("overload.md#client-quotas"), "alice")
     s.run(block("administration.md#change-settings-without-a-restart"), "259200000")
