@@ -39,13 +39,31 @@ impl Certificates {
     /// of that name.
     #[must_use]
     pub fn issue(&self, name: &str, subject: &str) -> String {
-        let pem = self.path(&format!("{name}.pem"));
         self.openssl(&format!(
             "req -new -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout {name}.key -out {name}.csr -subj {subject}"
         ));
         self.openssl(&format!(
             "x509 -req -days 2 -in {name}.csr -CA ca.pem -CAkey ca.key -CAcreateserial -extfile names -out {name}.crt"
         ));
+        self.combine(name)
+    }
+
+    /// Like [`Self::issue`], for a certificate that is years old, and so near the end of its validity.
+    #[must_use]
+    pub fn issue_old(&self, name: &str, subject: &str) -> String {
+        drop(self.issue(name, subject));
+        std::fs::write(self.path("old-index"), "").expect("a file");
+        let settings = "[ca]\ndefault_ca=a\n[a]\ndatabase=old-index\nserial=old-serial\npolicy=p\n[p]\ncommonName=supplied\n";
+        std::fs::write(self.path("old.cnf"), settings).expect("a file");
+        self.openssl(&format!(
+            "ca -batch -notext -config old.cnf -cert ca.pem -keyfile ca.key -md sha256 -rand_serial -outdir . \
+             -startdate 20200101000000Z -days 2 -extfile names -in {name}.csr -out {name}.crt"
+        ));
+        self.combine(name)
+    }
+
+    fn combine(&self, name: &str) -> String {
+        let pem = self.path(&format!("{name}.pem"));
         let read =
             |ending: &str| std::fs::read_to_string(self.path(&format!("{name}.{ending}"))).expect("a file");
         // Replace the file atomically, as certificate renewal should.

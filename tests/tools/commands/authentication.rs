@@ -76,7 +76,7 @@ fn quotas_are_set_and_deleted() {
 #[ignore = "tier 2: needs openssl"]
 fn java_client_properties_configure_tls_and_doctor_sees_the_certificate() {
     let certificates = Certificates::new();
-    let keystore = format!("ssl.keystore.location={}", certificates.issue("broker", "/CN=broker"));
+    let keystore = format!("ssl.keystore.location={}", certificates.issue_old("broker", "/CN=broker"));
     let fixture = Fixture::new(&["listeners=SSL://127.0.0.1:0", &keystore]);
     let file = certificates.path("client.properties");
     let truststore = format!("security.protocol=SSL\nssl.truststore.location={}\n", certificates.ca_cert());
