@@ -153,6 +153,27 @@ pub(crate) fn replay(
     producers: &mut ProducerState,
     appended: Appended,
 ) -> Result<Vec<AbortedTxn>, StorageError> {
+    replay_range(segments, from..to, false, producers, appended)
+}
+
+/// Like [`replay`], where a segment or the log ends at `to`. A batch beyond that has a damaged offset, and must not end the replay unnoticed.
+pub(crate) fn replay_to_end(
+    segments: &[Segment],
+    from: Offset,
+    to: Offset,
+    producers: &mut ProducerState,
+    appended: Appended,
+) -> Result<Vec<AbortedTxn>, StorageError> {
+    replay_range(segments, from..to, true, producers, appended)
+}
+
+fn replay_range(
+    segments: &[Segment],
+    Range { start: from, end: to }: Range<Offset>,
+    ends_segment: bool,
+    producers: &mut ProducerState,
+    appended: Appended,
+) -> Result<Vec<AbortedTxn>, StorageError> {
     let mut aborted = Vec::new();
     let first_base = segments.first().map_or(Offset(0), |segment| segment.base_offset);
     // A snapshot at 100 is useless if the first segment begins at 200. It lacks the deleted batches in between, so it would
@@ -170,6 +191,10 @@ pub(crate) fn replay(
         let (file, path) = (segment.file()?, segment.path());
         let mut scan = segment.scan(&*file, &path, start.position, segment.size);
         while let Some((position, header)) = scan.next()? {
+            if header.base_offset >= to && ends_segment {
+                let reason = format!("offset {} lies beyond the segment's end at {to}", header.base_offset);
+                return Err(StorageError::Corrupt { path, position, reason });
+            }
             if header.base_offset >= to {
                 break;
             }

@@ -9,7 +9,7 @@ use super::{Method, Recovery};
 use crate::error::StorageError;
 use crate::fs::{File, Open};
 use crate::location::SNAPSHOT_SUFFIX;
-use crate::producer_replay::{forget_emptied_transactions, remember_batches, replay};
+use crate::producer_replay::{forget_emptied_transactions, remember_batches, replay, replay_to_end};
 use crate::producer_snapshots::{load_snapshot, load_snapshot_up_to, remove_snapshots, write_snapshot};
 use crate::producer_state::ProducerState;
 use crate::producer_state::expiry::{Appended, RESENT_WITHIN_MS};
@@ -58,7 +58,10 @@ impl Recovery<'_> {
             }
             self.check_adjoins(previous, base_offset)?;
             let appended = self.appended_before(base_offset);
-            self.index_aborted(segments, &replay(segments, from, base_offset, &mut producers, appended)?)?;
+            self.index_aborted(
+                segments,
+                &replay_to_end(segments, from, base_offset, &mut producers, appended)?,
+            )?;
             from = base_offset;
             // The state lacks the damaged batches, and a snapshot would hide that from the repair.
             if first_unseen.is_some_and(|offset| offset < base_offset) {
@@ -76,7 +79,10 @@ impl Recovery<'_> {
                 Err(error) => return Err(error),
             }
         }
-        self.index_aborted(segments, &replay(segments, from, end, &mut producers, Appended::By(self.now))?)?;
+        self.index_aborted(
+            segments,
+            &replay_to_end(segments, from, end, &mut producers, Appended::By(self.now))?,
+        )?;
         // Only the replay shows which producers have written recently.
         let since = Millis(self.now.0.saturating_sub(RESENT_WITHIN_MS));
         remember_batches(segments, loaded_at, &mut producers, since)?;

@@ -223,3 +223,27 @@ fn a_transaction_ends_when_the_lost_segment_with_its_marker_is_deleted() {
     ];
     run(Topic { policy: Compact, timestamps: Ordered, segment_bytes: 400 }, &steps);
 }
+
+#[test]
+fn a_damaged_base_offset_does_not_end_the_replay_of_producers() {
+    let steps = [
+        write(1, true, 251),
+        Compaction(Follower),
+        write(0, true, 251),
+        write(3, false, 183),
+        Restart(Follower, PowerCut(35)),
+        Settle,
+        End(1),
+        Retention(Follower),
+        Restart(Follower, Kill),
+        Fetch(300),
+        write(3, true, 169),
+        Fetch(100000),
+        Fetch(300),
+        Restart(Follower, PowerCut(18)),
+        Compaction(Follower),
+        Damage { role: Follower, stop: Some(PowerCut(80)), file: 436, harm: FlippedBit(25) },
+        Settle,
+    ];
+    run(Topic { policy: Delete, timestamps: Missing, segment_bytes: 400 }, &steps);
+}
