@@ -235,6 +235,15 @@ fn enabling_picks_the_format_of_the_records() {
 }
 
 #[test]
+fn enabling_says_why_records_are_taken_for_text() {
+    let (_broker, lake) = start(&[]);
+    lake.says("topic create lines");
+    lake.tool("produce lines").stdin("not JSON\n".repeat(3)).succeeds();
+    let enabled = lake.tool("table enable lines").run();
+    assert!(enabled.to_string().contains("Otherwise 3 of the last 3 could not be converted; "), "{enabled}");
+}
+
+#[test]
 fn upserts_refuse_more_partitions_and_another_key_and_outgrow_their_memory() {
     let (broker, lake) = start(&["ottla.table.memory.bytes=1048576"]);
     lake.says("topic create t -n 1");
