@@ -1,4 +1,4 @@
-//! What becomes of a broker setting that is changed at run time. Brokers store any key, as Kafka does.
+//! Finds the dynamic broker settings that are never read, or that await a restart. Brokers store any key, as Kafka does.
 
 use crate::describe::listener_key;
 use crate::dynamic::DynamicBrokerConfigs;

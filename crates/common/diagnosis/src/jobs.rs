@@ -1,4 +1,4 @@
-//! What has become of a share group's records, which its users call jobs.
+//! Counts of a share group's records by state and outcome. Its users call these records jobs.
 
 use serde::{Deserialize, Serialize};
 

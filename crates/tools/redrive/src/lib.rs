@@ -66,7 +66,7 @@ struct Pass<'a> {
     decoder: Decoder,
     /// `None` in a dry run.
     producer: Option<Producer>,
-    /// Of the latest jobs, in two generations. A letter can be written twice after a failure.
+    /// Hashes of the latest jobs, and of those before them. They detect a letter that was written twice after a failure.
     fingerprints: [HashSet<u64>; 2],
     summary: &'a mut Summary,
 }

@@ -51,7 +51,7 @@ pub(super) struct Entries {
     /// The latest occasions on which locks expired, and the client that held the last one.
     expiries: VecDeque<Instant>,
     late_worker: Arc<str>,
-    /// What holds the full window, and since when.
+    /// The record or key that keeps the window full, and the time at which it was first seen.
     blocked: Option<(Blockage, Instant)>,
     closed_since: Option<Instant>,
 }

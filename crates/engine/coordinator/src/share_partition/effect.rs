@@ -38,7 +38,7 @@ pub struct DeadLetter {
     pub cause: ArchiveCause,
 }
 
-/// Why a record is dead-lettered or discarded.
+/// The reason for which a record is dead-lettered or discarded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ArchiveCause {
     Rejected,

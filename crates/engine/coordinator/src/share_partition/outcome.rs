@@ -1,4 +1,4 @@
-//! What becomes of records, and the totals that operators see.
+//! The outcomes of records, and their totals.
 
 use std::ops::Range;
 use std::sync::Arc;

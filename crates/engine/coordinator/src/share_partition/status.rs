@@ -22,7 +22,7 @@ pub struct WindowStatus {
     pub ends_delayed: bool,
 }
 
-/// What keeps a full window from taking further records.
+/// The record or key that keeps the window full.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Blockage {
     /// The oldest unfinished record, or the oldest of the key.

@@ -24,7 +24,7 @@ pub(super) struct ScannedBatches {
     positions: Vec<usize>,
 }
 
-/// What a group's settings need to know of each record. Reading it means decompressing the batch.
+/// Selects the keys and ages to read from each record, which requires decompressing the batch.
 pub(super) struct Details<'a> {
     /// The keys are hashed in the batches that end at or after this offset.
     pub(super) keys_from: Option<Offset>,
