@@ -52,8 +52,8 @@ pub(crate) fn apply_batch(
 }
 
 /// Restores each producer's earlier batches from the log, since a snapshot holds only the last one. Without
-/// them, a producer that retries after a lost response would get an out-of-order error. Only producers that
-/// wrote after `since` are considered.
+/// them, a producer that retries after a lost response would get an out-of-order error. The scan is for
+/// producers that may have written after `since`.
 pub(crate) fn remember_batches(
     segments: &[Segment],
     snapshot_offset: Offset,
@@ -61,7 +61,12 @@ pub(crate) fn remember_batches(
     since: Millis,
 ) -> Result<(), StorageError> {
     for bytes in REMEMBERED_BYTES {
-        if !producers.forgot_batches(since) {
+        // A replica that has copied old batches only estimates when their producers wrote, so the short scan also goes by the log's age.
+        let is_needed = producers.forgot_batches(since)
+            || bytes == REMEMBERED_BYTES[0]
+                && producers.forgot_batches(Millis(i64::MIN))
+                && is_modified_since(segments, since)?;
+        if !is_needed {
             return Ok(());
         }
         let mut headers = Vec::new();
@@ -85,6 +90,11 @@ pub(crate) fn remember_batches(
         headers.iter().rev().flatten().for_each(|header| producers.remember(header));
     }
     Ok(())
+}
+
+fn is_modified_since(segments: &[Segment], since: Millis) -> Result<bool, StorageError> {
+    let Some(last) = segments.iter().rfind(|segment| segment.size > 0) else { return Ok(false) };
+    Ok(last.modified()? >= since)
 }
 
 /// Closes the transactions that are open in the snapshot at `snapshot_offset`, but have no batch left before it. Compaction may have

@@ -563,3 +563,17 @@ fn a_producer_that_has_written_since_the_snapshot_can_retry_a_batch_before_it() 
     ];
     run(Topic { policy: CompactAndDelete, timestamps: Missing, segment_bytes: 400 }, &steps);
 }
+
+#[test]
+fn a_replica_that_has_copied_old_batches_knows_them_after_a_restart() {
+    let steps = [
+        write(0, false, 27),
+        write(0, false, 236),
+        Commit { alone: true },
+        Settle,
+        UncleanElection,
+        Restart(Leader, Clean),
+        Retry { producer: 0, back: 1 },
+    ];
+    run(Topic { policy: Delete, timestamps: Missing, segment_bytes: 200 }, &steps);
+}
