@@ -29,7 +29,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
     ("balancer", &["model"]),
     ("schema-formats", &["varint"]),
     ("schema-store", &["security", "schema-formats"]),
-    ("table-format", &["config", "model", "schema-formats", "varint"]),
+    ("table-format", &["config", "model", "schema-formats", "units", "varint"]),
     ("storage", &["model", "platform", "timebase", "log-config", "supervisor"]),
     ("remote-store", &["model", "protocol", "storage", "supervisor", "transport"]),
     ("metadata", &["balancer", "config-resource", "model", "protocol", "security", "tenancy"]),
@@ -59,7 +59,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
     ("command-support", &["model", "config", "platform", "client", "query"]),
     (
         "record-commands",
-        &["config", "model", "client", "command-support", "query", "record-codec", "schema-formats"],
+        &["config", "model", "client", "command-support", "query", "record-codec", "schema-formats", "units"],
     ),
     (
         "commands",

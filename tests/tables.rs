@@ -13,3 +13,9 @@ fn both_readers_return_the_values_of_all_formats() {
 fn each_committed_record_is_in_the_table_once_after_kills_and_lost_responses() {
     Tool::tables("exactly_once").succeeds();
 }
+
+#[test]
+#[ignore = "tier 2: needs python"]
+fn aggregates_over_a_table_of_json_equal_those_over_its_records() {
+    Tool::tables("plain_json").args([std::env::var("SEED").unwrap_or_else(|_| "1".to_owned())]).succeeds();
+}

@@ -40,7 +40,10 @@ fn check(worker: Tool, polled_max: i64) {
         <[i64; 4]>::try_from(line.split(' ').map(|it| it.parse().unwrap()).collect::<Vec<_>>()).unwrap()
     };
     let deliveries: Vec<_> = output.lines().map(numbers).collect();
-    assert!(deliveries.iter().all(|[_, _, age_ms, polled]| *age_ms >= DELAY_MS && *polled <= polled_max), "{output}");
+    assert!(
+        deliveries.iter().all(|[_, _, age_ms, polled]| *age_ms >= DELAY_MS && *polled <= polled_max),
+        "{output}"
+    );
     let (of_key, others): (Vec<_>, Vec<_>) = deliveries.into_iter().partition(|[offset, ..]| *offset < 3);
     assert!(others.iter().map(|it| (it[0], it[1])).eq((3..203).map(|offset| (offset, 1))), "{output}");
     assert_eq!(of_key.iter().map(|it| (it[0], it[1])).collect::<Vec<_>>(), [(1, 1), (1, 2), (1, 3), (2, 1)]);

@@ -33,9 +33,9 @@ class Lake(Cluster):
     def registry(self) -> SchemaRegistryClient:
         return SchemaRegistryClient({"url": ",".join(f"http://127.0.0.1:{port}" for port in self.registries)})
 
-    def ottla(self, *words: str) -> str:
+    def ottla(self, *words: str, check: bool = True) -> str:
         done = subprocess.run([OTTLA, *words, "--bootstrap-server", self.bootstrap], capture_output=True, text=True, check=False)
-        assert done.returncode == 0, f"ottla {' '.join(words)}: {done.stdout}{done.stderr}"
+        assert done.returncode == 0 or not check, f"ottla {' '.join(words)}: {done.stdout}{done.stderr}"
         return done.stdout
 
     def connect(self, engine: str) -> str:

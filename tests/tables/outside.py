@@ -20,6 +20,7 @@ from ..faults.nodes import OTTLA, free_ports, read_all, until
 from .lake import Lake, assert_same, place
 from .servers import HERE, jars, rest_catalog
 from .values import every_type
+from .values import write as write_values
 
 TOPICS = {"events": "append", "state": "upsert"}
 SETTINGS = [
@@ -136,6 +137,38 @@ def roll_back(lake: Lake, sql: Callable[[str], str]) -> None:
     check(lake, "other", sql)
 
 
+def rewrites(lake: Lake, catalog: str, sql: Callable[[str], str]) -> None:
+    """Spark reads across a rewrite. In an external catalog, it also rolls one back, and its own files and deletes need the command."""
+    table = f"{catalog}.ottla.sales"
+
+    def commit(*values: bytes) -> None:
+        write_values(lake, "sales", list(values))
+        lake.ottla("table", "flush", "sales")
+
+    lake.ottla("topic", "create", "sales", "-n", "1")
+    lake.ottla("table", "enable", "sales")
+    commit(b'{"a": 1, "b": 1, "in": [{"at": 1780000000}]}', b'{"a": 2, "b": 2}')
+    snapshot = lake.catalog().load_table("ottla.sales").current_snapshot().snapshot_id
+    commit(b'{"a": 0.5, "b": 4}')
+    assert [sql(f"SELECT sum(a) FROM {table}{version}") for version in ("", f" VERSION AS OF {snapshot}")] == ["[[3.5]]", "[[3]]"]
+    if catalog == "own":
+        return
+    call(sql, f"CALL other.system.rollback_to_snapshot('ottla.sales', {snapshot})")
+    write_values(lake, "sales", [b'{"b": 8}'])
+    lake.ottla("table", "flush", "sales", check=False)
+    until(lambda: lake.report("sales")["state"] == "stopped", 60, "the table stops")
+    lake.ottla("table", "resume", "sales", "--from", "snapshot")
+    assert sql(f"SELECT sum(a), sum(b) FROM {table}") == "[[3.5,15]]"
+    call(sql, "CALL other.system.rewrite_data_files(table => 'ottla.sales', options => map('rewrite-all', 'true'))")
+    call(sql, f"ALTER TABLE {table} SET TBLPROPERTIES ('write.delete.mode' = 'merge-on-read')")
+    call(sql, f"DELETE FROM {table} WHERE b = 2")
+    lake.ottla("table", "enable", "sales", "types=in.at:timestamp(s)")
+    commit(b'{"b": 0.25}')
+    assert "`ottla table rewrite sales`" in str(lake.report("sales")["notes"])
+    lake.ottla("table", "rewrite", "sales")
+    assert sql(f"SELECT sum(a), sum(b), max(unix_seconds(get(`in`, 0).at)) FROM {table}") == "[[1.5,13.25,1780000000]]"
+
+
 def literal(value: Any) -> str:
     if isinstance(value, datetime.datetime):
         return f"{'TIMESTAMP' if value.tzinfo else 'TIMESTAMP_NTZ'} '{value.isoformat()}'"
@@ -176,6 +209,7 @@ def main() -> None:
         sql = stack.enter_context(spark(lakes))
         for name, lake in lakes.items():
             check(lake, name, sql)
+            rewrites(lake, name, sql)
         predicates(lakes["own"], sql)
         maintain(lakes["other"], sql)
         roll_back(lakes["other"], sql)

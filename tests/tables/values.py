@@ -96,9 +96,9 @@ def evolution(lake: Lake) -> None:
     write(lake, "evolving", [first])
     lake.ottla("table", "flush", "evolving")
     write(lake, "evolving", [first, second, first, second])
-    nulls = dict.fromkeys(["size", "size_2", "name_2", "either", "tree"])
+    nulls = dict.fromkeys(["size", "name_2", "either", "tree"])
     of_first = nulls | {"n": 1, "size": 2, "Name": "x", "in": {"a": 0.5, "b": None}}
-    of_second = nulls | {"n": 2**40, "size_2": 0.5, "Name": "y", "name_2": "z", "in": {"a": 0.1, "b": 3}}
+    of_second = nulls | {"n": 2**40, "size": 0.5, "Name": "y", "name_2": "z", "in": {"a": 0.1, "b": 3}}
     of_second |= {"either": {"int": None, "string": "s"}, "tree": {"next": '{"next":null}'}}
     rows = lake.flushed_rows("evolving")
     assert_same(own(rows), [of_first, of_first, of_second, of_first, of_second], "evolving")
@@ -124,7 +124,7 @@ def plain_json(lake: Lake) -> None:
     rows = lake.flushed_rows("plain")
     nulls = dict.fromkeys(["value", "a", "any"])
     assert_same(own(rows), [nulls | {"value": '{"a": 1.10}'}, nulls | {"a": {"number": 2.0, "string": None}, "any": '{"b":[1,null]}'}, nulls], "plain")
-    assert "field a" in rows[2]["_kafka_error"] and rows[1]["_kafka_extra"] == '{"unknown":[{}]}'
+    assert (rows[2]["_kafka_error"], rows[2]["_kafka_extra"]) == (None, '{"a":true}') and rows[1]["_kafka_extra"] == '{"unknown":[{}]}'
 
 
 def declared_json(lake: Lake) -> None:
@@ -146,12 +146,12 @@ def inferred_json(lake: Lake) -> None:
     assert "5 columns" in lake.ottla("table", "enable", "inferred")
     lake.ottla("table", "flush", "inferred")
     write(lake, "inferred", [json.dumps(it).encode() for it in later])
-    rows, nulls = lake.flushed_rows("inferred"), dict.fromkeys(["id", "price", "n", "tags", "user", "n_2", "items", "value"])
+    rows, nulls = lake.flushed_rows("inferred"), dict.fromkeys(["id", "price", "n", "tags", "user", "items", "value"])
     expected: list[Row] = [
         {"id": 1, "price": 10.0, "n": 1, "tags": []},
         {"id": 2**62, "price": 10.5, "tags": ["a", None], "user": {"name": "x", "age": None}},
-        {"n_2": 0.5, "user": {"name": None, "age": 7}, "items": [{"a": True, "b": None}, {"a": None, "b": 1}]},
-        {"n_2": 2.0},
+        {"n": 0.5, "user": {"name": None, "age": 7}, "items": [{"a": True, "b": None}, {"a": None, "b": 1}]},
+        {"n": 2.0},
         {"value": "text"},
     ]
     assert_same(own(rows), [nulls | it for it in expected], "inferred")
@@ -183,6 +183,52 @@ def connect_envelope(lake: Lake) -> None:
     assert [row["body"] for row in commit(*[("u", 1, gone), ("u", 2, gone)] * 100)] == ["a", "b"]
     assert [row["body"] for row in commit(("c", 4, "d"), ("t", None, None), ("c", 2, "e"))] == ["e"]
     assert lake.report("envelopes")["invalid_records"] == 0
+
+
+def connect_types(lake: Lake) -> None:
+    """Avro and JSON Schema name Debezium's types in their own ways. A column that was created for the plain type keeps it."""
+    names = {"day": "Date", "at": "MicroTimestamp", "clock": "Time", "zoned": "ZonedTimestamp"}
+    value = {"day": 19000, "at": 1_641_600_000_000_001, "clock": 1500, "zoned": "2022-01-08T02:00:00+02:00"}
+    midnight = datetime.datetime(2022, 1, 8, tzinfo=datetime.UTC)
+    expected = {"day": midnight.date(), "at": midnight.replace(microsecond=1, tzinfo=None), "clock": "00:00:01.500000", "zoned": midnight}
+    encoded = {"day": "int", "at": "long", "clock": "int", "zoned": "string"}
+    annotated = [(name, ["null", {"type": encoded[name], "connect.name": f"io.debezium.time.{names[name]}"}]) for name in names]
+    decimal = record(("scale", "int"), ("value", "bytes"), name="Variable") | {"connect.name": "io.debezium.data.VariableScaleDecimal"}
+    properties = {name: {"type": "string" if name == "zoned" else "integer", "title": f"io.debezium.time.{names[name]}"} for name in names}
+    head = b"\0" + lake.registry().register_schema("titled-value", Schema(json.dumps({"properties": properties}), "JSON")).to_bytes(4)
+    topics = {
+        "named": ([avro(lake, "named", record(*annotated, ("paid", decimal)))(value | {"paid": {"scale": 2, "value": b"\x07\xcf"}})], [expected | {"paid": "19.99"}]),
+        "titled": ([head + json.dumps(value).encode()], [expected]),
+    }
+    for topic, (records, rows) in topics.items():
+        lake.ottla("topic", "create", topic, "-n", "1")
+        write(lake, topic, list(records))
+        lake.ottla("table", "enable", topic)
+        assert_same(own(lake.flushed_rows(topic)), rows, topic)
+        found = lake.ottla("sql", f"select day, year(day), at > '2022-01-08', hour(zoned) from {topic}", "-o", "csv")
+        assert found.splitlines()[1] == "2022-01-08,2022,true,0", found
+        assert json.loads(lake.ottla("consume", topic))["day"] == 19000
+    assert lake.ottla("sql", "select sum(paid), max(paid.scale) from named", "-o", "csv").splitlines()[1] == "19.99,2"
+
+    lake.ottla("topic", "create", "unnamed", "-n", "1")
+    write(lake, "unnamed", [avro(lake, "unnamed", record(*encoded.items()))(value)])
+    lake.ottla("table", "enable", "unnamed")
+    write(lake, "unnamed", [avro(lake, "unnamed", record(*annotated))(value)])
+    assert_same(own(lake.flushed_rows("unnamed")), [value, value], "unnamed")
+
+
+def odd_values(lake: Lake) -> None:
+    """An update with a value that its column cannot hold still updates the other columns."""
+    schema = {"properties": {"n": {"type": "integer"}, "x": {"type": "number"}, "s": {"type": "string"}}}
+    head = b"\0" + lake.registry().register_schema("odd-value", Schema(json.dumps(schema), "JSON")).to_bytes(4)
+    lake.registry().set_compatibility("odd-value", "NONE")
+    encode = avro(lake, "odd", record(("s", "string"), ("id", generated.logical("string", "uuid"))))
+    lake.ottla("topic", "create", "odd", "-n", "1")
+    values = [head + b'{"n": 1, "x": 1, "s": "old"}', head + b'{"n": 18446744073709551615, "x": NaN, "s": "new"}', encode({"s": "avro", "id": "none"})]
+    write(lake, "odd", values, key=["a", "a", "b"])
+    lake.ottla("table", "enable", "odd", "mode=upsert")
+    found = [(row["s"], row["_kafka_extra"]) for row in lake.flushed_rows("odd")]
+    assert found == [("new", '{"n":18446744073709551615,"x":"NaN"}'), ("avro", '{"id":"none"}')], found
 
 
 def placeholders_after_a_schema_change(lake: Lake) -> None:
@@ -319,6 +365,8 @@ def main() -> None:
         predicates(lake)
         debezium(lake)
         connect_envelope(lake)
+        connect_types(lake)
+        odd_values(lake)
         placeholders_after_a_schema_change(lake)
         keys_in_two_partitions(lake)
         moved_directory(lake)

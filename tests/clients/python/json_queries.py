@@ -7,6 +7,7 @@ import datetime
 import json
 import math
 import random
+import re
 import subprocess
 import sys
 
@@ -16,9 +17,9 @@ ottla, bootstrap, seed = sys.argv[1:]
 rng = random.Random(int(seed))
 
 TIMES = ["seconds", "fractional", "millis", "micros", "nanos", "iso", "digits"]
-COLUMNS = {"id": "BIGINT", "amount": "DOUBLE", "qty": "BIGINT", "path": "VARCHAR", "tags": "VARCHAR[]", "at": "TIMESTAMP", "born": "TIMESTAMP"}
+COLUMNS = {"id": "BIGINT", "amount": "DOUBLE", "qty": "BIGINT", "path": "VARCHAR", "tags": "VARCHAR[]", "items": "STRUCT(price DOUBLE, count BIGINT)[]", "at": "TIMESTAMP", "born": "TIMESTAMP"}
 UNITS = ["second", "minute", "hour", "day", "week", "month", "quarter", "year"]
-# TIME is any of the fields in TIMES, all of which spell DuckDB's column `at`. N is a small integer, and Q a share.
+# TIME is any of the fields in TIMES, all of which spell DuckDB's column `at`, and INSTANT is that with a time zone. N is a small integer, and Q a share.
 ROWS = [
     "TIME > timestamp 'DAY'", "TIME between 'DAY' and '2027-01-01'", "TIME + interval '40 days' < timestamp 'DAY'",
     "strftime(TIME - interval '90 minutes', '%Y-%m-%d %H:%M:%S %j %V %%')", "strftime(date_trunc('UNIT', TIME), '%Y%m%d %H%M%S')",
@@ -27,11 +28,21 @@ ROWS = [
     "left(path, N)", "right(path, N)", "lpad(path, N + 9, 'xy')", "rpad(path, N + 9, '.')", "concat_ws('-', path, qty)", "strpos(path, 'é')",
     "starts_with(path, '/a')", "ends_with(path, '1')", "regexp_extract(path, '/([a-z]+)/(\\d)', 1)", "regexp_extract(path, '\\d+')",
     "regexp_matches(path, '^/a')", "length(tags)", "len(path)", "list_contains(tags, 'x')",
+    "'x' = any(tags)", "'y' < all(tags)", "len(list_filter(items, x -> x.price > amount / 20.0))", "list_sum(list_transform(items, lambda x: x.price * x.count))",
+    "list_max(tags)", "list_min(list_transform(items, x -> len(list_filter(tags, y -> y > 'x' and x.count > 1))))",
+    "hour(INSTANT at time zone 'ZONE')", "strftime(date_trunc('UNIT', timezone('ZONE', INSTANT)), '%Y-%m-%d %H:%M')",
+    "epoch_ms(date_trunc('day', INSTANT at time zone 'ZONE') at time zone 'ZONE')", "INSTANT > timestamp 'DAY 02:30:00' at time zone 'ZONE'",
+    "epoch_ms(timestamp '2026-10-25 02:30:00' at time zone 'ZONE') + epoch_ms(timestamp '2026-03-29 02:30:00' at time zone 'Europe/Berlin')",
 ]  # fmt: skip
 GROUPS = [
     "median(amount)", "median(qty)", "quantile_cont(amount, Q)", "quantile_disc(amount, Q)", "quantile_cont(distinct qty, Q)",
     "median(amount) filter (where qty > 3)", "arg_max(path, id)", "arg_min(amount, TIME)", "max_by(id, TIME) filter (where qty > 2)", "sum(amount)",
 ]  # fmt: skip
+STATEMENTS = [
+    "select unnest(tags) as x from events order by id, x", "select sum(item.price * qty) as x from events, unnest(items) as t(item) group by id % 3 order by id % 3",
+    "select count(*) as x from events cross join unnest(tags) as t(tag) where tag <> 'y' group by tag order by tag",
+]  # fmt: skip
+ZONES = ["Europe/Berlin", "America/New_York", "Asia/Kolkata", "UTC"]
 # Documented differences: whole numbers divide to a whole number, and a small number has no certain unit of time.
 MAY_WARN = {
     "amount / qty": ROWS, "amount % 2": ROWS, "1 / 2 * qty": ROWS, "year(born)": ROWS, "born > '1980-01-01'": ROWS,
@@ -47,6 +58,7 @@ def generate(number):
         "qty": rng.randrange(1, 9),
         "path": rng.choice(["", "/a/1", "/café/21", "/api/v1/orders/7", "x"]),
         "tags": rng.sample(["x", "y", "z"], rng.randrange(4)),
+        "items": [{"price": rng.choice([5, 19.5, 80, None]), "count": rng.randrange(4)} for _ in range(rng.randrange(4))],
     }
     fields = {name: None if rng.random() < 0.1 else value for name, value in fields.items() if rng.random() > 0.1}
     times = [seconds, float(seconds), seconds * 10**3, seconds * 10**6, seconds * 10**9, at.isoformat(), str(seconds)]
@@ -66,11 +78,12 @@ def is_same(ours, theirs):
 
 def differs(template, kind, field):
     day = datetime.date(2026, 6, 1) + datetime.timedelta(days=rng.randrange(60))
-    for name, value in [("DAY", day), ("UNIT", rng.choice(UNITS)), ("N", rng.randrange(-3, 4)), ("Q", rng.choice([0, 0.1, 0.5, 0.95, 1]))]:
-        template = template.replace(name, str(value))
+    for name, value in [("DAY", day), ("ZONE", rng.choice(ZONES)), ("UNIT", rng.choice(UNITS)), ("N", rng.randrange(-3, 4)), ("Q", rng.choice([0, 0.1, 0.5, 0.95, 1]))]:
+        template = re.sub(rf"\b{name}\b", str(value), template)
     statement = f"select {template} as x from events " + ("order by id" if kind is ROWS else "group by id % 3 order by id % 3")
-    ours = run("sql", statement.replace("TIME", field), "-o", "json")
-    expected = [row[0] for row in duck.execute(statement.replace("TIME", '"at"')).fetchall()]
+    statement = template if kind is STATEMENTS else statement
+    ours = run("sql", re.sub("TIME|INSTANT", field, statement), "-o", "json")
+    expected = [row[0] for row in duck.execute(statement.replace("INSTANT", "(TIME at time zone 'UTC')").replace("TIME", '"at"')).fetchall()]
     found = [item["x"] for item in json.loads(ours.stdout or "{}").get("items", [])]
     if len(found) == len(expected) and all(map(is_same, found, expected)):
         return None
@@ -81,11 +94,12 @@ lines, rows = zip(*(generate(number) for number in range(60)), strict=True)
 run("topic", "create", "events", "-n", "3").check_returncode()
 run("produce", "events", text="\n".join(lines)).check_returncode()
 duck = duckdb.connect()
+duck.execute("set TimeZone = 'UTC'")
 duck.execute(f"create table events ({', '.join(f'{json.dumps(name)} {kind}' for name, kind in COLUMNS.items())})")
 duck.executemany(f"insert into events values ({', '.join('?' * len(COLUMNS))})", rows)
 failures = []
-for template, kind in [*((it, ROWS) for it in ROWS), *((it, GROUPS) for it in GROUPS), *MAY_WARN.items()]:
-    for field in TIMES if "TIME" in template else TIMES[:3]:
+for template, kind in [*((it, ROWS) for it in ROWS), *((it, GROUPS) for it in GROUPS), *((it, STATEMENTS) for it in STATEMENTS), *MAY_WARN.items()]:
+    for field in TIMES if re.search("TIME|INSTANT", template) else TIMES[:3]:
         difference = differs(template, kind, field)
         if difference and not (template in MAY_WARN and "warning" in difference):
             failures.append(difference)

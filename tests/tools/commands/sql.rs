@@ -135,3 +135,32 @@ fn a_query_needs_the_permission_to_read() {
             && code == Some(1)
     });
 }
+
+#[test]
+fn records_without_a_schema_id_are_decoded_with_a_format() {
+    let fixture = Fixture::new(&[]);
+    fixture.stdout_of(&["topic", "create", "counts", "-n", "1"]);
+    let schema = r#"{"type": "record", "name": "Count", "fields": [{"name": "total", "type": "long"}]}"#;
+    fixture.tool(&["schema", "register", "shared", "-", "--type", "avro"]).stdin(schema).succeeds();
+    // The keys are 10, -9, 10 and a damaged one, and the totals 1, 2, 4 and 8.
+    let records =
+        [("AAAAAAAAAAo=", "Ag=="), ("//////////c=", "BA=="), ("AAAAAAAAAAo=", "CA=="), ("b2Rk", "EA==")];
+    let lines = records.map(|(key, value)| {
+        format!("{}\n", json!({ "key": { "base64": key }, "value": { "base64": value } }))
+    });
+    fixture.tool(&["produce", "counts", "--json"]).stdin(lines.concat()).succeeds();
+
+    let formats = ["--key-format", "long", "--value-format", "subject:shared"];
+    let sums = fixture
+        .tool(&["sql", "select _key, sum(total) as n from counts group by 1", "-o", "csv"])
+        .args(formats)
+        .run();
+    assert_eq!(sums.stdout, "_key,n\n-9,2\n10,5\nodd,8\n");
+    assert!(sums.stderr.contains("counts-0@3") && sums.stderr.contains("3 bytes instead of 8"), "{sums}");
+    assert_eq!(
+        fixture.tool(&["consume", "counts", "--filter", "key < 0"]).args(formats).stdout(),
+        "{\"total\":2}\n"
+    );
+    let missing = fixture.tool(&["consume", "counts", "--value-format", "subject:other"]).run();
+    assert!(missing.code == Some(2) && missing.stderr.contains("subject other"), "{missing}");
+}

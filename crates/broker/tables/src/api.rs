@@ -164,6 +164,14 @@ impl Tables {
                 let resume = |state| resumed(state, entry.is_waiting, from.as_deref(), offset);
                 (Box::pin(self.edit(&entry, &resume)).await, Some(description))
             }
+            Action::Rewrite if !entry.is_enabled => {
+                (Err(refusal(format!("Table {name} is disabled. Enable it first."))), None)
+            }
+            Action::Rewrite => (
+                Box::pin(self.edit(&entry, &|state| Ok(TableState { is_rewrite_requested: true, ..state })))
+                    .await,
+                Some(format!("rewrite table {name}")),
+            ),
             Action::Drop if entry.is_waiting => {
                 let message = format!("Table {name} cannot be dropped: {}.", waiting_reason(name));
                 (Err(ApiError::new(ErrorCode::PolicyViolation, message)), None)

@@ -16,6 +16,7 @@ use tokio::time::Instant;
 use crate::fault::Fault;
 use crate::fetched::{Fetched, Limits};
 use crate::history::History;
+use crate::rewrite::Converted;
 use crate::round::Round;
 use crate::source;
 use crate::uploader::Uploader;
@@ -113,7 +114,6 @@ impl Round<'_> {
         let pipeline = Box::new(Pipeline { converter, sink, index, row_group_bytes });
         let Pipeline { converter, sink, index, .. } =
             *Box::pin(self.read(pipeline, topic, &mut history, &logs, &mut remainder)).await?;
-        drop(slot);
 
         let History { mut checkpoint, gaps, .. } = history;
         checkpoint.invalid_records += converter.invalid_records;
@@ -123,21 +123,38 @@ impl Round<'_> {
         let (is_behind, key) = (remainder.is_behind, settings.key.name().to_owned());
         let state = TableState { complete_ms, is_behind, key, resume: None, ..self.state.clone() };
         converter.describe_misfits().into_iter().for_each(|text| self.runner.note("misfits", Some(text)));
-        if checkpoint != before || self.state.resume.is_some() {
-            let mut change = Change::of_records(sink, converter, checkpoint);
-            change.gaps.clone_from(&gaps);
-            Box::pin(self.commit(change, state, index, settings.snapshot_retention_ms)).await?;
-        } else {
-            self.unoffered = None;
-            self.keep_index(index);
-            self.store_state(self.with_table(TableState { complete_ms: self.state.complete_ms, ..state }))
-                .await?;
-        }
+        let has_moved = checkpoint != before;
+        let mut change = Change::of_records(sink, converter, checkpoint);
+        change.gaps.clone_from(&gaps);
+        let converted =
+            Box::pin(self.rewrite_if_due(Converted { change, index, is_rewritten: false }, settings)).await?;
+        drop(slot);
+        Box::pin(self.conclude(converted, has_moved, state, settings)).await?;
         self.report(last_invalid, &gaps, &problems);
         let stop = remainder.stop.map(|it| {
             format!("{it}; set ottla.table.invalid to keep or skip, and run `ottla table resume {name}`")
         });
         stop.map(Fault::Stop).or(remainder.error.map(Fault::Retry)).map_or(Ok(()), Err)
+    }
+
+    /// Commits a change unless it is empty, and stores `state`. `has_moved` is set if its checkpoint is a new one.
+    async fn conclude(
+        &mut self,
+        converted: Converted,
+        has_moved: bool,
+        state: TableState,
+        settings: &TableSettings,
+    ) -> Result<(), Fault> {
+        let Converted { change, index, is_rewritten } = converted;
+        let (column_flaws, change) = self.column_flaws(change, settings).await?;
+        let checked_types = Some(settings.types.text.clone());
+        let state = TableState { is_rewrite_requested: false, checked_types, column_flaws, ..state };
+        if has_moved || is_rewritten || self.state.is_rewrite_requested || self.state.resume.is_some() {
+            return Box::pin(self.commit(change, state, index, settings.snapshot_retention_ms)).await;
+        }
+        self.unoffered = None;
+        self.keep_index(index);
+        self.store_state(self.with_table(TableState { complete_ms: self.state.complete_ms, ..state })).await
     }
 
     fn report(&self, last_invalid: Option<String>, gaps: &[String], problems: &[String]) {

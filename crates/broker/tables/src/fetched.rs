@@ -36,7 +36,11 @@ impl Fetched {
         for (header, bytes) in &self.batches {
             if let Some(bytes) = bytes.as_ref().filter(|_| converter.needs_samples()) {
                 // The conversion reports any error.
-                drop(visit_records(header, bytes, |_, _, record| converter.sample(&record)));
+                drop(visit_records(header, bytes, |offset, _, record| {
+                    if offset >= self.position.next_offset {
+                        converter.sample(&record);
+                    }
+                }));
             }
         }
         while let Some((header, bytes)) =

@@ -13,6 +13,7 @@
 
 mod api;
 mod append;
+mod copying;
 mod directory;
 mod disk;
 mod dropping;
@@ -31,6 +32,7 @@ mod relocation;
 mod report;
 mod resources;
 mod rest;
+mod rewrite;
 mod round;
 mod runner;
 mod scan;

@@ -12,19 +12,24 @@ use node::{clock, table_topics};
 use timebase::Now;
 
 use crate::Tables;
+use crate::directory::Entry;
 use crate::report::summary;
+
+/// Iterates over the enabled tables.
+fn owned_entries(tables: &Tables) -> impl Iterator<Item = Entry> {
+    let node = &tables.host.node;
+    let entries = tables.directory.entries(&node.image()).into_iter();
+    entries.filter(|it| it.owner == Some(node.node_id) && (it.is_enabled || it.rival.is_some()))
+}
 
 /// Returns the report of each enabled table, and when it last met an invalid record or a gap.
 fn owned(tables: &Tables) -> Vec<(TableReport, Option<i64>)> {
-    let (node, statuses) = (&tables.host.node, tables.directory.statuses());
-    let entries = tables.directory.entries(&node.image()).into_iter();
-    let entries =
-        entries.filter(|it| it.owner == Some(node.node_id) && (it.is_enabled || it.rival.is_some()));
-    let report = |entry: crate::directory::Entry| {
+    let statuses = tables.directory.statuses();
+    let report = |entry: Entry| {
         let status = statuses.get(&entry.name).filter(|_| entry.rival.is_none());
         (summary(&entry, status), status.and_then(|status| status.incident_ms))
     };
-    entries.map(report).collect()
+    owned_entries(tables).map(report).collect()
 }
 
 pub(crate) fn findings(tables: &Tables) -> Vec<Finding> {
@@ -41,6 +46,19 @@ pub(crate) fn findings(tables: &Tables) -> Vec<Finding> {
         });
         findings.extend(failing.into_iter().chain(incomplete).map(|finding| finding.with("TABLE", &name)));
     }
+    for entry in owned_entries(tables) {
+        let flaws =
+            entry.state.iter().flat_map(|state| &state.column_flaws).filter(|flaw| flaw.is_misleading);
+        let descriptions: Vec<&str> = flaws.map(|flaw| &*flaw.description).collect();
+        if !descriptions.is_empty() {
+            let message = format!("Table {}: {}.", entry.name, descriptions.join("; "));
+            findings.push(
+                checks::TABLE_COLUMNS
+                    .finding(format!("table {}", entry.name), message)
+                    .with("TABLE", &entry.name),
+            );
+        }
+    }
     findings
 }
 
@@ -56,7 +74,7 @@ impl Collector for TableCollector {
             let Some(lag_ms) = report.lag_ms else { continue };
             families.set(catalog::TABLE_LAG, &[name], clamp::timeout(lag_ms).as_secs_f64());
             let settings = table_topics::settings(&node.config, &node.image(), &report.topic);
-            let is_due = !["backfilling", "waiting", "read-only"].contains(&&*report.state);
+            let is_due = !["backfilling", "rewriting", "waiting", "read-only"].contains(&&*report.state);
             let overdue = settings
                 .filter(|_| is_due)
                 .map(|it| clamp::timeout(lag_ms).saturating_sub(it.commit_interval));

@@ -176,7 +176,8 @@ impl Round<'_> {
         check_settings(&self.state, settings)?;
         let started_ms = clock::now().0;
         let ends = source::ends(&self.host.node, topic).await;
-        let is_idle = is_idle(&self.state, &topic.id.to_string(), &ends);
+        let are_columns_checked = self.state.checked_types.as_ref() == Some(&settings.types.text);
+        let is_idle = are_columns_checked && is_idle(&self.state, &topic.id.to_string(), &ends);
         if is_idle {
             self.runner.status.lock().complete_ms = started_ms;
         } else {
@@ -210,6 +211,7 @@ fn is_idle(state: &TableState, topic_id: &str, ends: &[Result<i64, ErrorCode>]) 
         && state.topic_id == topic_id
         && state.resume.is_none()
         && !state.is_behind
+        && !state.is_rewrite_requested
 }
 
 #[cfg(test)]

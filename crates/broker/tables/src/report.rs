@@ -36,12 +36,14 @@ pub(crate) fn summary(entry: &Entry, status: Option<&Status>) -> TableReport {
         () if is_waiting => "waiting",
         () if stop.is_some() => "stopped",
         () if state.resume.is_some() => "resuming",
+        () if state.is_rewrite_requested => "rewriting",
         () if error.is_some() => "retrying",
         () if status.is_some_and(|status| status.is_read_only) => "read-only",
         () if status.is_none() || state.offsets.is_empty() => "starting",
         () if state.is_behind => "backfilling",
         () => "running",
     };
+    let flaws = state.column_flaws.into_iter().map(|flaw| flaw.description);
     TableReport {
         name: entry.name.clone(),
         namespace: state.namespace,
@@ -63,7 +65,7 @@ pub(crate) fn summary(entry: &Entry, status: Option<&Status>) -> TableReport {
         is_external: state.is_external,
         owner: entry.owner.map(|id| id.0),
         error: is_waiting.then(|| waiting_reason(&entry.name)).or(stop).or(error),
-        notes: status.map(|status| status.notes.values().cloned().collect()).unwrap_or_default(),
+        notes: flaws.chain(status.into_iter().flat_map(|status| status.notes.values().cloned())).collect(),
         ..TableReport::default()
     }
 }

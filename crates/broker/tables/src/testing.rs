@@ -5,7 +5,7 @@ use std::ops::Range;
 use std::time::Duration;
 
 use bytes::Bytes;
-use config::table::{Decoding, OnInvalid, TableSettings};
+use config::table::{Decoding, FieldTypes, OnInvalid, TableSettings};
 use model::{BatchBuilder, BatchHeader, LeaderEpoch, Offset};
 
 use crate::fault::Fault;
@@ -20,6 +20,7 @@ pub(crate) fn settings() -> TableSettings {
         key: Decoding::Bytes,
         value: Decoding::String,
         partitioning: Vec::new(),
+        types: FieldTypes::default(),
         unwraps_debezium: false,
         commit_interval: Duration::ZERO,
         starts_at_end: false,

@@ -10,15 +10,14 @@ use model::clamp;
 use node::clock;
 use supervisor::Task;
 use table_format::maintenance::{files_to_compact, is_expiry_due};
-use table_format::{Attempt, Change, Content, Sink};
+use table_format::{Attempt, Change, Copier, Sink};
 use tokio::time::Instant;
 use tokio_util::task::AbortOnDropHandle;
 
+use crate::copying::Copying;
 use crate::fault::Fault;
 use crate::round::{Cache, Round, RunningSweep, Schedule};
-use crate::scan::{Part, Scan};
 use crate::sweep::{self, delete};
-use crate::uploader::Uploader;
 
 const COMPACTIONS_PER_ROUND: usize = 4;
 const RETRY_DELAY: Duration = Duration::from_secs(30);
@@ -91,36 +90,15 @@ impl Round<'_> {
         let Some(last) = table.metadata.checkpoint_to_keep()?.filter(|_| !replaced.is_empty()) else {
             return Ok(false);
         };
-        let (slot, bytes_max, mut uploader) =
-            (resources.slot().await, resources.row_group_bytes(), Uploader::default());
-        let mut work = Box::new((
-            Sink::new(self.next_attempt(&table.metadata, last.commit)),
-            self.cache.index.take().map(|(_, index)| index),
-        ));
-        let data = replaced.iter().filter(|file| file.content == Content::Data).cloned().collect();
-        let mut scan = Scan::new(&self.store, data, bytes_max);
-        while let Some(Part { file, group, span }) =
-            scan.next(|file, group| Some(file.range_to_copy(group))).await?
-        {
-            let copy = move || file.copy(group, span, &mut work.0, bytes_max, work.1.as_mut()).map(|()| work);
-            work = resources.compute(copy).await?;
-            self.fit_index(work.1.as_mut())?;
-            uploader.send(&self.store, work.0.take_pieces()).await?;
-        }
-        let finish = move || {
-            let (mut sink, mut index) = *work;
-            sink.flush_collected(index.as_mut())?;
-            if let Some(index) = &mut index {
-                index.replace_files(&replaced);
-                sink.write_deletes(index, bytes_max)?;
-            }
-            sink.close()?;
-            Ok::<_, String>((sink.take_pieces(), Change::of_compaction(sink, &replaced, last), index))
-        };
-        let (pieces, change, mut index) = resources.compute(finish).await?;
-        uploader.send(&self.store, pieces).await?;
+        let slot = resources.slot().await;
+        let work = Box::new(Copying {
+            copier: Copier::new(&table.metadata)?,
+            sink: Sink::new(self.next_attempt(&table.metadata, last.commit)),
+            index: self.cache.index.take().map(|(_, index)| index),
+        });
+        let Copying { sink, index, .. } = *Box::pin(self.copy_files(work, &replaced)).await?;
         drop(slot);
-        self.fit_index(index.as_mut())?;
+        let change = Change::of_compaction(sink, &replaced, last);
         Box::pin(self.commit(change, self.state.clone(), index, settings.snapshot_retention_ms))
             .await
             .map(|()| true)

@@ -23,7 +23,7 @@ pub struct TableReport {
     pub topic: String,
     /// `append` or `upsert`.
     pub mode: String,
-    /// `starting`, `backfilling`, `running`, `retrying`, `stopped`, `resuming`, `disabled`, `dropping`, `read-only`, or
+    /// `starting`, `backfilling`, `running`, `retrying`, `stopped`, `resuming`, `rewriting`, `disabled`, `dropping`, `read-only`, or
     /// `waiting` in a restored cluster that is not confirmed yet.
     pub state: String,
     pub rows: u64,
@@ -107,6 +107,8 @@ pub enum Action {
     Resume { from: Option<String> },
     /// Deletes a disabled table with its files.
     Drop,
+    /// Gives each field one column, with the type that `ottla.table.types` sets for it.
+    Rewrite,
 }
 
 /// Describes the tables that the caller may see, or those with this name or topic.

@@ -1,5 +1,7 @@
 //! The settings of a topic's Iceberg table.
 
+mod field_types;
+
 use std::time::Duration;
 
 use config_resource::{ConfigImage, DynamicBrokerConfigs};
@@ -7,6 +9,7 @@ use model::clamp;
 
 use crate::keys::topic;
 use crate::{Config, TopicConfig};
+pub use field_types::{DECIMAL_DIGITS_MAX, FieldType, FieldTypes};
 
 /// The start of the name of every setting.
 pub const PREFIX: &str = "ottla.table.";
@@ -20,6 +23,7 @@ pub struct TableSettings {
     pub key: Decoding,
     pub value: Decoding,
     pub partitioning: Vec<PartitionTerm>,
+    pub types: FieldTypes,
     pub unwraps_debezium: bool,
     pub commit_interval: Duration,
     pub starts_at_end: bool,
@@ -100,6 +104,7 @@ impl TableSettings {
             key: decoding(topic::OTTLA_TABLE_KEY),
             value: decoding(topic::OTTLA_TABLE_VALUE),
             partitioning,
+            types: FieldTypes::parse(&settings.text(topic::OTTLA_TABLE_TYPES))?,
             unwraps_debezium: settings.text(topic::OTTLA_TABLE_UNWRAP) == "debezium",
             commit_interval: clamp::timeout(settings.long(topic::OTTLA_TABLE_COMMIT_MS)),
             starts_at_end: settings.text(topic::OTTLA_TABLE_FROM) == "latest",
@@ -140,13 +145,18 @@ pub fn check_name(key: &str, name: &str) -> Result<(), String> {
     ))
 }
 
-fn parse_partitioning(text: &str) -> Result<Vec<PartitionTerm>, String> {
+/// Splits a list at the commas that are not in parentheses.
+fn split_terms(text: &str) -> impl Iterator<Item = &str> {
     let mut is_inside = false;
-    let terms = text.split(|character| {
+    let is_separator = move |character| {
         is_inside = (is_inside || character == '(') && character != ')';
         character == ',' && !is_inside
-    });
-    let terms: Option<Vec<_>> = terms.map(|term| parse_term(term.trim())).collect();
+    };
+    text.split(is_separator).map(str::trim)
+}
+
+fn parse_partitioning(text: &str) -> Result<Vec<PartitionTerm>, String> {
+    let terms: Option<Vec<_>> = split_terms(text).map(parse_term).collect();
     terms.filter(|terms| terms.len() <= TERMS_MAX).ok_or_else(|| {
         format!(
             "Invalid value {text:.200} for {}: use none, or up to {TERMS_MAX} of COLUMN, year(COLUMN), month(COLUMN), day(COLUMN), \

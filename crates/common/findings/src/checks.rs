@@ -194,6 +194,8 @@ checks! {
             "1m",
             "Table {{ $labels.table }} of cluster {{ $labels.kafka_cluster }} has met invalid or deleted records"
         );
+    TABLE_COLUMNS = "KafkaTableColumnsMislead", Warning, Partitions,
+        "Queries of such a column can give wrong results. `ottla table rewrite TABLE` copies the table, and gives each field one column.";
     ISR_FLAPPING = "KafkaInSyncReplicasFlap", Warning, Partitions,
         "Check the network, disks and load of the followers that the leader's log names.",
         alert(

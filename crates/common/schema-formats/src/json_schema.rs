@@ -36,7 +36,7 @@ use graph::Graph;
 use number::Decimal;
 pub(crate) use pattern::Patterns;
 pub(crate) use payload::decode;
-pub use payload::{parse_json, visit_json, visit_parsed_json};
+pub use payload::{parse_json, parse_json_with_nan, visit_json, visit_parsed_json};
 use validation::Verdict;
 
 #[derive(Debug)]

@@ -7,6 +7,7 @@
 
 mod avro;
 mod comparison;
+pub mod connect;
 pub mod diff;
 mod error;
 pub mod footprint;
@@ -22,6 +23,6 @@ pub mod value;
 
 pub use comparison::{Comparison, Difference, Policy};
 pub use error::{PayloadError, SchemaError};
-pub use json_schema::{parse_json, visit_json, visit_parsed_json};
+pub use json_schema::{parse_json, parse_json_with_nan, visit_json, visit_parsed_json};
 pub use schema::{ENCODED_BYTES_MAX, Schema};
 pub use source::{Dependency, Format, Rendering, SCHEMA_BYTES_MAX, Source, Strictness};

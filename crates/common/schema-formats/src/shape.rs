@@ -34,6 +34,23 @@ pub enum Shape {
     /// One of several branches, by the name in [`Event::Branch`](crate::value::Event::Branch). JSON has no such event, and its branches
     /// are named `boolean`, `number`, `string`, `array` and `object`.
     Union(Vec<Member>),
+    Annotated(Box<Annotated>),
+}
+
+/// A value that stands for another type than the one that encodes it, such as a date in an integer.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Annotated {
+    pub encoded: Shape,
+    pub meant: Shape,
+    /// The unit of a number that stands for a time.
+    pub unit_ns: Option<i64>,
+}
+
+impl Shape {
+    #[must_use]
+    pub fn meaning(self, meant: Self, unit_ns: Option<i64>) -> Self {
+        Self::Annotated(Box::new(Annotated { encoded: self, meant, unit_ns }))
+    }
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -1,7 +1,7 @@
 //! The typed values of a payload, as a stream of events. No tree is built, and a visitor can stop at any point.
 //!
 //! ```text
-//! value  = [Branch] (Scalar | object | array)
+//! value  = [Branch] (Scalar | [Meaning] object | array)
 //! object = StartObject {Key value} EndObject     a record, message or map
 //! array  = StartArray {value} EndArray
 //! ```
@@ -11,7 +11,7 @@ mod writer;
 
 use std::ops::ControlFlow;
 
-pub use decimal::Decimal;
+pub use decimal::{Decimal, unscaled};
 pub use writer::{JsonText, JsonWriter};
 
 use crate::error::PayloadError;
@@ -30,6 +30,8 @@ pub enum Event<'a> {
         /// Whether the value's JSON could be taken for another type, and so has to name this one.
         is_ambiguous: bool,
     },
+    /// The scalar that the next object stands for, such as one of Debezium's decimals with a scale of their own.
+    Meaning(Scalar<'a>),
     /// The current Protobuf message has fields that its schema does not define. They are skipped.
     UnknownFields,
 }

@@ -39,7 +39,7 @@ pub use image::purged_topics::PurgedTopics;
 pub use image::records::{topic_config_records, topic_records};
 pub use image::restored_brokers::{copied_data_feature, restored_brokers_record};
 pub use image::scram::ScramCredential;
-pub use image::table::{LOCAL_TABLES_DIR, TableState, TableTotals};
+pub use image::table::{ColumnFlaw, LOCAL_TABLES_DIR, TableState, TableTotals};
 pub use image::topic::{LeaderRecoveryState, PartitionImage, TopicImage, effective_min_isr};
 pub use image::{
     ELIGIBLE_LEADER_REPLICAS_VERSION, GROUP_VERSION, METADATA_VERSION, MetadataImage, PRODUCER_ID_BLOCK_SIZE,

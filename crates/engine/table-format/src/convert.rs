@@ -13,19 +13,19 @@ use schema_formats::value::{Event, Scalar, Visitor};
 use crate::batch::{Batch, Upserts};
 use crate::debezium::Operation;
 use crate::evolution::Binding;
-use crate::extra::EXTRA_COLUMN;
+use crate::extra::{self, EXTRA_COLUMN};
 use crate::key_map::{KeyHash, Stamp};
 use crate::metadata::{OFFSET_COLUMN, PARTITION_COLUMN, TableMetadata};
 use crate::partition::{Partition, Spec, Specs, Transform};
 use crate::shred::RowWriter;
-use crate::source::{KEY_COLUMN, Part, Payload, Schemas, Sources};
+use crate::source::{KEY_COLUMN, Part, Payload, Schemas, Sources, as_object};
 use crate::tree::Tree;
 
 pub(crate) const KEY_HASH_COLUMN: &str = "_kafka_key_hash";
 /// A batch is full when its partitions have this many columns together, because each becomes a file.
 const FILE_COLUMNS_MAX: usize = 20_000;
 const REASON_CHARS_MAX: usize = 300;
-/// Values that inference sees before a table gets its first columns from them.
+/// Values that inference sees before it adds columns: a table's first ones, and further ones after each change.
 const SAMPLES_MAX: usize = 1_000;
 
 /// Where a record is in its topic.
@@ -51,6 +51,8 @@ pub struct Converter {
     settings: TableSettings,
     pub(crate) sources: Sources,
     samples_left: usize,
+    /// Records were sampled since the last one was pushed.
+    has_sampled: bool,
     pub(crate) specs: Specs,
     pub(crate) spec: Spec,
     /// The spec's transforms, each with the position of its column.
@@ -94,6 +96,7 @@ impl Converter {
     ) -> Result<Self, String> {
         let mut columns = table.columns()?;
         columns.rename_partition_namesakes();
+        columns.is_replaceable |= table.checkpoint() == Ok(None);
         let header =
             Shape::Struct(vec![Member::new("key", Shape::String), Member::new("value", Shape::Bytes)]);
         let raw_key = if settings.key == Decoding::Bytes { KEY_COLUMN } else { "_kafka_raw_key" };
@@ -115,6 +118,7 @@ impl Converter {
         let needs_samples = settings.value == Decoding::Json && sources.inference.is_empty();
         let mut converter = Self {
             samples_left: if needs_samples { SAMPLES_MAX } else { 0 },
+            has_sampled: false,
             writer,
             specs: table.specs(),
             own: Arc::new(own),
@@ -144,16 +148,16 @@ impl Converter {
         self.follow_columns();
     }
 
-    /// Returns whether the records ahead should go to [`Self::sample`] before the first is pushed.
+    /// Returns whether the records ahead should go to [`Self::sample`] before the next is pushed.
     #[must_use]
     pub fn needs_samples(&self) -> bool {
         self.samples_left > 0
     }
 
-    /// Looks ahead, so that a field whose first values happen to be integers does not get a second column for its fractions.
+    /// Looks ahead, so that a field's type does not depend on its first value alone, and not each new field begins a file.
     pub fn sample(&mut self, record: &Record<'_>) {
         if let Some(value) = record.value.filter(|_| self.needs_samples()) {
-            self.samples_left -= 1;
+            (self.samples_left, self.has_sampled) = (self.samples_left - 1, true);
             self.sources.sample(value);
         }
     }
@@ -161,13 +165,9 @@ impl Converter {
     /// Describes the values that are not in the column where a reader would expect them.
     #[must_use]
     pub fn describe_misfits(&self) -> Option<String> {
-        let extra = self.last_extra.map(|Origin { partition, offset, .. }| {
+        self.last_extra.map(|Origin { partition, offset, .. }| {
             format!("the record at offset {offset} of partition {partition} has values that fit no column, and are in {EXTRA_COLUMN}")
-        });
-        let widened = self.sources.inference.growth.has_widened.then(|| {
-            "a field with integers has met a fraction, and continues in a column NAME_2 of doubles".to_owned()
-        });
-        extra.into_iter().chain(widened).reduce(|first, second| format!("{first}; {second}"))
+        })
     }
 
     /// Returns the field ids of the key's hash, the partition and the time, if this is an upsert table.
@@ -193,10 +193,9 @@ impl Converter {
     /// It is invalid, and the table stops at such records.
     pub fn push(&mut self, origin: Origin, record: &Record<'_>) -> Result<(), String> {
         (self.records, self.samples_left) = (self.records + 1, 0);
-        match self.convert(origin, record) {
-            Ok(()) => Ok(()),
-            Err(reason) => self.push_invalid(origin, Some(record), record.value, &reason),
-        }
+        let converted = self.convert(origin, record);
+        self.has_sampled = false;
+        converted.or_else(|reason| self.push_invalid(origin, Some(record), record.value, &reason))
     }
 
     /// Keeps, skips or refuses what cannot be converted. Without a `record`, `value` is a whole batch.
@@ -266,7 +265,9 @@ impl Converter {
         let mut partitions = vec![Partition::default(); self.partitions.len()];
         self.partitions.drain().for_each(|(partition, position)| partitions[position as usize] = partition);
         let (groups, upserts) = (std::mem::take(&mut self.groups), std::mem::take(&mut self.upserts));
-        self.sealed.push(Batch { rows: self.writer.take_rows(), partitions, groups, upserts });
+        let rows = self.writer.take_rows();
+        self.sources.columns.note_large_integers(&rows);
+        self.sealed.push(Batch { rows, partitions, groups, upserts });
     }
 
     fn resolve_spec(&mut self) {
@@ -289,6 +290,10 @@ impl Converter {
 
     fn locate<'r>(&mut self, part: Part, record: &Record<'r>) -> Result<Option<Payload<'r>>, String> {
         let payload = self.sources.locate(part, record);
+        // One change of the shape is often the first of many.
+        if std::mem::take(&mut self.sources.has_inferred) && !self.has_sampled {
+            self.samples_left = SAMPLES_MAX;
+        }
         self.follow_columns();
         payload
     }
@@ -324,7 +329,22 @@ impl Converter {
             _ => {}
         }
         let written = key.map(|key| key.write(&mut self.writer)).transpose().map_err(of_key)?;
-        self.write_extra(origin, extra, written.and_then(|(_, extra)| extra))?;
+        let mut extra =
+            if let Some(Json::Object(members)) = extra.map(as_object) { members } else { Vec::new() };
+        extra.extend(written.and_then(|(_, extra)| Some((KEY_COLUMN.to_owned(), extra?))));
+        match (extra::object(extra), &self.sources.extra) {
+            (None, _) => {}
+            (Some(extra), Some(column)) => {
+                self.last_extra = Some(origin);
+                self.writer.write_scalar(column, Scalar::String(&extra::text(&extra)))?;
+            }
+            (Some(_), None) => {
+                self.writer.discard_row();
+                self.sources.add_extra_column()?;
+                self.follow_columns();
+                return self.convert(origin, record);
+            }
+        }
         self.finish_row(origin, Some(record), hash)
     }
 
@@ -342,19 +362,6 @@ impl Converter {
         }
         self.upserts = Upserts { truncates: true, ..Upserts::default() };
         Ok(())
-    }
-
-    fn write_extra(
-        &mut self,
-        origin: Origin,
-        of_value: Option<Json>,
-        of_key: Option<Json>,
-    ) -> Result<(), String> {
-        let mut members = if let Some(Json::Object(members)) = of_value { members } else { Vec::new() };
-        members.extend(of_key.map(|extra| (KEY_COLUMN.to_owned(), extra)));
-        let Some(column) = self.sources.extra.as_ref().filter(|_| !members.is_empty()) else { return Ok(()) };
-        self.last_extra = Some(origin);
-        self.writer.write_scalar(column, Scalar::String(&Json::Object(members).to_string()))
     }
 
     /// Returns what identifies a record's row, if this is an upsert table.

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
 
 use bytes::Bytes;
+use config::table::FieldTypes;
 
 use crate::attempt::{Attempt, METADATA};
 use crate::checkpoint::Checkpoint;
@@ -11,8 +12,10 @@ use crate::convert::Converter;
 use crate::evolution::Columns;
 use crate::maintenance::{EXPIRY, expired_snapshots, manifests_to_rewrite};
 use crate::manifest::{Content, DataFile, FileInfo, Manifest, ManifestWriter, write_list};
-use crate::metadata::{COLUMN_KEYS, Commit, Snapshot, TableMetadata};
+use crate::metadata::{Commit, REWRITE_SCHEMA, Snapshot, TableMetadata};
 use crate::partition::Specs;
+use crate::retyping::{Flaw, Remedy, Retyping};
+use crate::rewrite::Copier;
 use crate::sink::Sink;
 
 /// What one commit does to a table.
@@ -23,6 +26,8 @@ pub struct Change {
     removed: HashSet<Arc<str>>,
     /// The columns, the specs and the default spec that the added files need. `None` for a compaction.
     layout: Option<(Columns, Specs, i32)>,
+    /// It replaces columns, and therefore all files.
+    is_rewrite: bool,
     /// The former location of the table, if its files have been moved from there.
     pub moved_from: Option<String>,
     pub checkpoint: Checkpoint,
@@ -46,7 +51,77 @@ impl Change {
         let (attempt, added) = sink.into_files();
         let checkpoint = Checkpoint { commit: attempt.number, ..checkpoint };
         let removed = replaced.iter().map(|file| Arc::clone(&file.url)).collect();
-        Self { attempt, added, removed, layout: None, moved_from: None, checkpoint, gaps: Vec::new() }
+        Self {
+            attempt,
+            added,
+            removed,
+            layout: None,
+            is_rewrite: false,
+            moved_from: None,
+            checkpoint,
+            gaps: Vec::new(),
+        }
+    }
+
+    /// Iterates over the files that it adds.
+    pub fn files(&self) -> impl Iterator<Item = &FileInfo> {
+        self.added.iter().map(|file| &file.info)
+    }
+
+    fn retyping(&self, table: &TableMetadata, types: &FieldTypes) -> Option<Retyping> {
+        let (columns, specs, _) = self.layout.as_ref()?;
+        let mut pinned_ids = table.ordering_ids(&columns.schema);
+        pinned_ids.extend(specs.all.iter().flat_map(|spec| &spec.fields).map(|field| field.source_id));
+        Some(Retyping::plan(columns, types, &pinned_ids))
+    }
+
+    /// Returns the flaws that the table's columns have after a change of records.
+    #[must_use]
+    pub fn flaws(&self, table: &TableMetadata, types: &FieldTypes) -> Vec<Flaw> {
+        self.retyping(table, types).map(|retyping| retyping.flaws).unwrap_or_default()
+    }
+
+    /// Returns whether the table's columns may be replaced without an operator's request.
+    #[must_use]
+    pub fn has_replaceable_columns(&self) -> bool {
+        self.layout.as_ref().is_some_and(|(columns, ..)| columns.is_replaceable)
+    }
+
+    pub fn allow_replacing_columns(&mut self) {
+        self.layout.iter_mut().for_each(|(columns, ..)| columns.is_replaceable = true);
+    }
+
+    /// Returns the copier for the rewrite that remedies its flaws, if there is one.
+    pub fn rewrite_copier(
+        &self,
+        table: &TableMetadata,
+        types: &FieldTypes,
+    ) -> Result<Option<Copier>, String> {
+        let is_due = |retyping: &Retyping| retyping.flaws.iter().any(|flaw| flaw.remedy == Remedy::Rewrite);
+        let Some((retyping, (before, specs, _))) =
+            self.retyping(table, types).filter(is_due).zip(self.layout.as_ref())
+        else {
+            return Ok(None);
+        };
+        if specs.all.iter().any(|spec| spec.transforms(&before.schema).is_none()) {
+            return Err(
+                "another engine has partitioned the table in a way that Ottla cannot write".to_owned()
+            );
+        }
+        Copier::of_rewrite(before, retyping.columns, types).map(Some)
+    }
+
+    /// Replaces its own files and the `committed` ones by those of `sink`, into which `copier` has copied them all.
+    #[must_use]
+    pub fn rewritten(self, sink: Sink, copier: Copier, committed: &[FileInfo]) -> Self {
+        let layout =
+            self.layout.zip(copier.rewrite).map(|((_, specs, id), rewrite)| (rewrite.columns, specs, id));
+        Self {
+            layout,
+            is_rewrite: true,
+            gaps: self.gaps,
+            ..Self::of_compaction(sink, committed, self.checkpoint)
+        }
     }
 
     #[must_use]
@@ -74,6 +149,7 @@ impl Change {
     fn operation(&self) -> &'static str {
         match () {
             () if self.layout.is_none() => "replace",
+            () if !self.removed.is_empty() => "overwrite",
             () if self.added.iter().any(|file| file.info.content != Content::Data) => "overwrite",
             () => "append",
         }
@@ -123,10 +199,13 @@ impl Draft {
             Some((columns, specs, _)) => (columns.clone(), specs.clone()),
             None => (current.clone(), table.specs()),
         };
-        let is_schema_new = columns.schema != current.schema;
-        if is_schema_new {
-            columns.schema.id = table.schemas.iter().map(|schema| schema.id + 1).max().unwrap_or(0);
+        if columns.schema != current.schema {
+            // Catalogs reuse the id of an equal schema, which a table can return to after a rollback.
+            let equal = table.schemas.iter().find(|known| known.fields == columns.schema.fields);
+            let next_id = table.schemas.iter().map(|schema| schema.id + 1).max().unwrap_or(0);
+            columns.schema.id = equal.map_or(next_id, |known| known.id);
         }
+        let is_schema_new = columns.schema.id != table.current_schema_id;
         let snapshot_id = (random >> 1).cast_signed().max(1);
         let snapshot = Snapshot {
             snapshot_id,
@@ -218,9 +297,9 @@ impl Draft {
             .summary
             .extend((!change.gaps.is_empty()).then(|| ("ottla.gaps".to_owned(), change.gaps.join("; "))));
         self.snapshot.summary.extend(change.is_empty().then(|| (EXPIRY.to_owned(), "true".to_owned())));
-        let keys = serde_json::json!(self.columns.keys).to_string();
+        properties.extend(self.table.properties_for(&self.columns));
         properties.extend(
-            (self.table.properties.get(COLUMN_KEYS) != Some(&keys)).then(|| (COLUMN_KEYS.to_owned(), keys)),
+            change.is_rewrite.then(|| (REWRITE_SCHEMA.to_owned(), self.columns.schema.id.to_string())),
         );
         // The earlier snapshots of a moved table lead to its former location.
         let retention_ms = if change.moved_from.is_some() { -1 } else { retention_ms };

@@ -1,17 +1,20 @@
 //! Grows a table's schema into the union of the schemas that it meets, and binds each of them to its columns.
 //!
 //! A column remembers the *keys* of the fields that it has taken: `.name` for a name or alias, and `$_kafka_key` for Ottla's own columns.
-//! A field takes the first column that has one of its keys and can hold its type. Otherwise it gets a new one. Columns are never
-//! dropped, so a binding stays valid.
+//! A field takes the first column that has one of its keys and can hold its type. Otherwise it gets a new one. No column is
+//! dropped here, so a binding stays valid. [`retyping`](crate::retyping) merges a field's columns afterwards.
 //!
 //! A Protobuf field's number is no key. Kafka Connect numbers fields by their position, so a renamed field cannot be told from another
 //! that has taken its number. Older tables may still list numbers, as `#Message:3`.
 
-use std::collections::{BTreeMap, HashSet};
+use std::collections::{BTreeMap, BTreeSet, HashSet};
 
 use hashbrown::HashMap;
 use schema_formats::shape::{Member, Shape};
 
+use crate::casts::Cast;
+use crate::rows::{Rows, Values, field_id};
+use crate::scalars::EXACT_MAX;
 use crate::schema::{DECIMAL_DIGITS_MAX, Field, Primitive, Schema, Type};
 
 /// The start of the names of Ottla's own columns.
@@ -33,6 +36,10 @@ pub(crate) struct Columns {
     pub(crate) keys: BTreeMap<i32, Vec<String>>,
     /// The partition fields' names, in lower case. Engines refuse to load a table that has a column with one of them.
     pub(crate) partition_names: Vec<String>,
+    /// The ids of the columns that have an integer which a double would round.
+    pub(crate) large_integers: BTreeSet<i32>,
+    /// Its columns may be replaced without an operator's request. Not so if release 0.4 or an earlier one has created them.
+    pub(crate) is_replaceable: bool,
 }
 
 /// Where the values of a [`Shape`] go.
@@ -45,6 +52,8 @@ pub(crate) struct Binding {
 #[derive(Debug)]
 pub(crate) enum Target {
     Scalar,
+    /// A scalar that is converted to its column's type.
+    Cast(Cast),
     Json,
     Struct(Members),
     Union(Members),
@@ -61,6 +70,15 @@ pub(crate) struct Members {
 }
 
 impl Members {
+    /// If a name repeats, the last member has it.
+    pub(crate) fn new(list: Vec<(String, Binding)>) -> Self {
+        Self { positions: list.iter().map(|(name, _)| name.clone()).zip(0..).collect(), list }
+    }
+
+    pub(crate) fn name(&self, position: usize) -> &str {
+        &self.list[position].0
+    }
+
     /// Returns a member and its position, which is usually `guess`.
     pub(crate) fn find(&self, name: &str, guess: usize) -> Option<(usize, &Binding)> {
         let is_guessed = self.list.get(guess).is_some_and(|(known, _)| known == name);
@@ -134,7 +152,27 @@ impl Columns {
         self.keys_of(field).iter().find_map(|key| key.strip_prefix('.')).map(str::to_owned)
     }
 
-    fn keys_of(&self, field: &Field) -> Vec<String> {
+    /// Notes the columns in which these rows have [large integers](Self::large_integers).
+    pub(crate) fn note_large_integers(&mut self, rows: &Rows) {
+        for (column, descriptor) in rows.columns.iter().zip(rows.schema.columns()) {
+            if let Values::Long(numbers) = &column.values
+                && numbers.iter().any(|number| number.unsigned_abs() > EXACT_MAX)
+            {
+                self.large_integers.extend(field_id(descriptor));
+            }
+        }
+    }
+
+    /// Returns a field with new ids.
+    pub(crate) fn new_field(&mut self, name: &str, keys: Vec<String>, shape: &Shape) -> Field {
+        let id = self.next_id();
+        let mut kind = self.new_type(shape);
+        self.bind_type(id, &mut kind, shape);
+        self.keys.insert(id, keys);
+        Field::optional(id, name, kind)
+    }
+
+    pub(crate) fn keys_of(&self, field: &Field) -> Vec<String> {
         let mark = if field.name.starts_with(OWN_PREFIX) { '$' } else { '.' };
         self.keys.get(&field.id).cloned().unwrap_or_else(|| vec![format!("{mark}{}", field.name)])
     }
@@ -201,6 +239,7 @@ impl Columns {
     fn new_type(&mut self, shape: &Shape) -> Type {
         match (shape, primitive(shape)) {
             (_, Some(primitive)) => Type::Primitive(primitive),
+            (Shape::Annotated(annotated), _) => self.new_type(&annotated.meant),
             (Shape::List(element), _) => Type::List {
                 element_id: self.next_id(),
                 element: self.new_type(element).into(),
@@ -219,6 +258,14 @@ impl Columns {
 
     fn bind_type(&mut self, id: i32, kind: &mut Type, shape: &Shape) -> Binding {
         let target = match (kind, shape) {
+            (kind, Shape::Annotated(annotated)) if !is_meant(kind, &annotated.meant) => {
+                return self.bind_type(id, kind, &annotated.encoded);
+            }
+            (Type::Primitive(_), Shape::Annotated(annotated)) => Target::Cast(Cast {
+                unit_ns: annotated.unit_ns,
+                is_time_of_day: annotated.meant == Shape::Time,
+            }),
+            (kind, Shape::Annotated(annotated)) => return self.bind_type(id, kind, &annotated.meant),
             (Type::List { element_id, element, .. }, Shape::List(shape)) => {
                 Target::List(self.bind_type(*element_id, element, shape).into())
             }
@@ -244,15 +291,19 @@ impl Columns {
 }
 
 fn named(members: &[Member], bindings: Vec<Binding>) -> Members {
-    let names = || members.iter().map(|member| member.name.clone());
-    Members { list: names().zip(bindings).collect(), positions: names().zip(0..).collect() }
+    Members::new(members.iter().map(|member| member.name.clone()).zip(bindings).collect())
 }
 
 /// Returns whether a column can hold the shape, after a promotion or with more fields if necessary.
 fn fits(kind: &Type, shape: &Shape) -> bool {
     match (kind, shape) {
         (Type::Primitive(Primitive::Time), Shape::Time) => true,
-        (Type::Primitive(known), _) => primitive(shape).and_then(|wanted| known.widened(wanted)).is_some(),
+        // A column that was created for the encoded type keeps taking the field.
+        (_, Shape::Annotated(annotated)) => {
+            is_meant(kind, &annotated.meant) || fits(kind, &annotated.encoded)
+        }
+        (Type::Primitive(known), _) => primitive(shape)
+            .is_some_and(|wanted| known.widened(wanted).is_some() || known.joined(wanted) == Some(*known)),
         (Type::Struct { .. }, Shape::Struct(_) | Shape::Union(_)) => true,
         (Type::List { element, .. }, Shape::List(shape)) => fits(element, shape),
         (Type::Map { key, value, .. }, Shape::Map(keys, values)) => {
@@ -262,7 +313,12 @@ fn fits(kind: &Type, shape: &Shape) -> bool {
     }
 }
 
-fn primitive(shape: &Shape) -> Option<Primitive> {
+/// Returns whether a column has the very type that an annotation asks for.
+fn is_meant(kind: &Type, meant: &Shape) -> bool {
+    primitive(meant).map_or_else(|| fits(kind, meant), |wanted| *kind == Type::Primitive(wanted))
+}
+
+pub(crate) fn primitive(shape: &Shape) -> Option<Primitive> {
     Some(match *shape {
         Shape::Boolean => Primitive::Boolean,
         Shape::Int => Primitive::Int,
@@ -279,6 +335,8 @@ fn primitive(shape: &Shape) -> Option<Primitive> {
         // Spark cannot load a table that has a column of the type `time`.
         Shape::String | Shape::Json | Shape::Time | Shape::Decimal { .. } => Primitive::String,
         Shape::Bytes => Primitive::Binary,
-        Shape::List(_) | Shape::Map(..) | Shape::Struct(_) | Shape::Union(_) => return None,
+        Shape::List(_) | Shape::Map(..) | Shape::Struct(_) | Shape::Union(_) | Shape::Annotated(_) => {
+            return None;
+        }
     })
 }

@@ -5,18 +5,21 @@
 //!              │           └─ upserts ─▶ KeyIndex ─▶ position deletes
 //!              └─ source: a schema, Connect's envelope or inference ─▶ Shape ─▶ evolution ─▶ columns
 //!
-//! ParquetFile ─▶ rows, for compaction, the index, and the values that Debezium leaves out
+//! ParquetFile ─▶ rows, for the index and the values that Debezium leaves out
+//!      └─▶ Copier ─▶ Sink, for compaction, and for a rewrite that gives each field one column again
 //! ```
 //!
 //! An [`Attempt`] names the files of one commit, and a [`Checkpoint`] in each snapshot says where the table ends in its topic.
 //! [`maintenance`] decides what is merged, expired and deleted. Errors are messages for the operator.
 
+mod adapt;
+mod assembly;
 mod attempt;
 mod avro;
 mod batch;
 mod bounds;
+mod casts;
 mod checkpoint;
-mod connect;
 mod convert;
 mod debezium;
 mod draft;
@@ -30,9 +33,12 @@ mod manifest;
 mod metadata;
 mod partition;
 mod reader;
+mod retyping;
+mod rewrite;
 mod rows;
 mod scalars;
 mod schema;
+mod shapes;
 mod shred;
 mod sink;
 mod source;
@@ -52,6 +58,8 @@ pub use key_map::{NewScratch, Scratch};
 pub use manifest::{Content, FileInfo, Manifest};
 pub use metadata::{Commit, Snapshot, TableMetadata};
 pub use reader::{FOOTER_TAIL_BYTES, ParquetFile, Span};
+pub use retyping::{Flaw, Remedy};
+pub use rewrite::Copier;
 pub use sink::{Piece, Sink};
 pub use source::Schemas;
 pub use stored_rows::IncompleteBatch;

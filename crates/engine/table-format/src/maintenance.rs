@@ -8,7 +8,7 @@ use crate::index::KeyIndex;
 use crate::manifest::{Content, FileInfo, Manifest};
 use crate::metadata::TableMetadata;
 use crate::partition::Partition;
-use crate::sink::{FILE_BYTES, fingerprint_in, row_groups_max};
+use crate::sink::{FILE_BYTES, row_groups_max};
 
 /// The fewest and the most files that are merged at a time.
 const MERGED_MIN: usize = 6;
@@ -23,6 +23,8 @@ const DELETED_DIVISOR: u64 = 3;
 /// Limits for the history, which every commit of the built-in catalog writes again. A day of commits a minute apart fits.
 const SNAPSHOTS_MAX: usize = 2_000;
 const SUMMARY_BYTES_MAX: usize = 4 << 20;
+/// The size of the files up to which a table is rewritten without an operator's request. Its commits wait meanwhile.
+pub const AUTOMATIC_REWRITE_BYTES_MAX: u64 = 128 << 20;
 /// Marks the summary of a snapshot that has its parent's files, and was committed only to expire others.
 pub(crate) const EXPIRY: &str = "ottla.expiry";
 
@@ -121,30 +123,28 @@ fn choose_in_partition<'a>(
 ) -> Vec<&'a FileInfo> {
     let size = |file: &&FileInfo| file.bytes.max(row_group_bytes.saturating_mul(file.row_groups as u64));
     let (data, deletes): (Vec<_>, Vec<_>) = files.into_iter().partition(|file| file.content == Content::Data);
-    let mut schemas: BTreeMap<&str, Vec<&FileInfo>> = BTreeMap::new();
-    for (file, schema) in data.into_iter().filter_map(|file| Some((file, fingerprint_in(&file.url)?))) {
-        schemas.entry(schema).or_default().push(file);
-    }
+    let own: Vec<&FileInfo> = data.into_iter().filter(|file| Attempt::of_file(&file.url).is_some()).collect();
     let is_sparse = |file: &&FileInfo| {
         index.is_some_and(|index| index.deleted_rows_in(&file.url) * DELETED_DIVISOR >= file.rows)
     };
-    let choices = schemas.into_values().map(|files| {
-        // A file of its own is rewritten only together with the deletes, so that not every commit is followed by a compaction.
-        let sparse = files
-            .iter()
-            .copied()
-            .filter(is_sparse)
-            .max_by_key(|file| file.bytes)
-            .filter(|_| deletes.len() >= MERGED_MIN);
-        let mut chosen =
-            tier(files.into_iter().filter(|file| size(file) < FILE_BYTES / 2).collect(), size, FILE_BYTES);
-        chosen.extend(sparse.filter(|sparse| chosen.iter().all(|file| file.url != sparse.url)));
-        // In the order of their commits, which keeps the bounds of each row group narrow.
-        chosen.sort_by_key(|file| &file.url);
-        chosen
-    });
-    let chosen = choices.max_by_key(Vec::len).unwrap_or_default();
+    // A file of its own is rewritten only together with the deletes, so that not every commit is followed by a compaction.
+    let sparse = own
+        .iter()
+        .copied()
+        .filter(is_sparse)
+        .max_by_key(|file| file.bytes)
+        .filter(|_| deletes.len() >= MERGED_MIN);
+    let mut chosen =
+        tier(own.into_iter().filter(|file| size(file) < FILE_BYTES / 2).collect(), size, FILE_BYTES);
+    chosen.extend(sparse.filter(|sparse| chosen.iter().all(|file| file.url != sparse.url)));
+    // In the order of their commits, which keeps the bounds of each row group narrow.
+    chosen.sort_by_key(|file| &file.url);
     if chosen.is_empty() && deletes.len() < MERGED_MIN { Vec::new() } else { [chosen, deletes].concat() }
+}
+
+/// Sorts files so that those of a partition are copied into one, in the order of their commits.
+pub fn sort_for_copying(files: &mut [FileInfo]) {
+    files.sort_by(|first, second| (&first.partition, &first.url).cmp(&(&second.partition, &second.url)));
 }
 
 /// Returns the snapshots that the next commit removes. A snapshot's age counts from its successor, because queries use it until then.

@@ -1,7 +1,8 @@
 //! A table's metadata, and its commits. The built-in catalog applies a commit here, and an external one receives it as a request.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
 
@@ -15,7 +16,13 @@ pub(crate) const OFFSET_COLUMN: &str = "_kafka_offset";
 /// The property that tells Ottla's table from another one of the same name.
 const TABLE_ID: &str = "ottla.table-id";
 /// The property with [`Columns::keys`].
-pub(crate) const COLUMN_KEYS: &str = "ottla.column-keys";
+const COLUMN_KEYS: &str = "ottla.column-keys";
+/// The property with [`Columns::large_integers`].
+const LARGE_INTEGERS: &str = "ottla.large-integers";
+/// The property with [`Columns::is_replaceable`].
+const IS_REPLACEABLE: &str = "ottla.replaceable-columns";
+/// The property with the id of the schema that the last rewrite has added.
+pub(crate) const REWRITE_SCHEMA: &str = "ottla.rewrite-schema-id";
 /// The properties with which an external catalog deletes the metadata files that a table does not list.
 const DELETES_METADATA: &str = "write.metadata.delete-after-commit.enabled";
 const LISTED_METADATA: &str = "write.metadata.previous-versions-max";
@@ -35,7 +42,7 @@ pub struct TableMetadata {
     pub(crate) last_updated_ms: i64,
     last_column_id: i32,
     pub(crate) schemas: Vec<Schema>,
-    current_schema_id: i32,
+    pub(crate) current_schema_id: i32,
     partition_specs: Vec<Spec>,
     pub(crate) default_spec_id: i32,
     last_partition_id: i32,
@@ -77,7 +84,7 @@ pub struct Snapshot {
 /// One new snapshot, with the changes that go with it.
 #[derive(Debug)]
 pub struct Commit {
-    /// A new current schema, and the last field id.
+    /// Another current schema, and the last field id.
     pub(crate) schema: Option<(Schema, i32)>,
     pub(crate) specs: Specs,
     pub(crate) default_spec_id: i32,
@@ -140,20 +147,49 @@ impl TableMetadata {
         metadata["properties"][TABLE_ID].as_str()
     }
 
+    /// Returns the columns that the next commit starts from.
     pub(crate) fn columns(&self) -> Result<Columns, String> {
-        let schema = self
-            .schemas
-            .iter()
-            .find(|schema| schema.id == self.current_schema_id)
-            .ok_or("the table has no current schema")?;
-        let keys = self.properties.get(COLUMN_KEYS).map(|json| serde_json::from_str(json)).transpose();
-        let keys = keys.map_err(|error| format!("the table's property {COLUMN_KEYS} is invalid: {error}"))?;
+        // A rollback keeps the current schema. If it undoes a rewrite, the files have only the columns of the snapshot's own schema.
+        let rewrite_id: Option<i32> = self.json_property(REWRITE_SCHEMA)?;
+        let own_id = self.current_snapshot().and_then(|snapshot| snapshot.schema_id);
+        let id = own_id.filter(|_| own_id < rewrite_id).unwrap_or(self.current_schema_id);
+        let schema =
+            self.schemas.iter().find(|schema| schema.id == id).ok_or("the table has no current schema")?;
         Ok(Columns {
             schema: schema.clone(),
             last_id: self.last_column_id,
-            keys: keys.unwrap_or_default(),
+            keys: self.json_property(COLUMN_KEYS)?,
             partition_names: self.specs().names(),
+            large_integers: self.json_property(LARGE_INTEGERS)?,
+            is_replaceable: self.json_property(IS_REPLACEABLE)?,
         })
+    }
+
+    fn json_property<T: DeserializeOwned + Default>(&self, key: &str) -> Result<T, String> {
+        let value = self.properties.get(key).map(|json| serde_json::from_str(json)).transpose();
+        Ok(value
+            .map_err(|error| format!("the table's property {key} is invalid: {error}"))?
+            .unwrap_or_default())
+    }
+
+    /// Returns the properties that must change, so that the table remembers these columns.
+    pub(crate) fn properties_for(&self, columns: &Columns) -> impl Iterator<Item = (String, String)> {
+        let all = [
+            (COLUMN_KEYS, json!(columns.keys)),
+            (LARGE_INTEGERS, json!(columns.large_integers)),
+            (IS_REPLACEABLE, json!(columns.is_replaceable)),
+        ];
+        let all = all.map(|(key, value)| (key.to_owned(), value.to_string()));
+        all.into_iter().filter(|(key, value)| self.properties.get(key) != Some(value))
+    }
+
+    /// Returns the ids of the fields that a sort order or the identity of a row depends on. Other engines set those.
+    pub(crate) fn ordering_ids(&self, schema: &Schema) -> BTreeSet<i32> {
+        let sorted = self.sort_orders.iter().filter_map(|order| order["fields"].as_array()).flatten();
+        let identifiers =
+            schema.other.get("identifier-field-ids").and_then(Json::as_array).into_iter().flatten();
+        let ids = sorted.map(|field| &field["source-id"]).chain(identifiers);
+        ids.filter_map(|id| id.as_i64()?.try_into().ok()).collect()
     }
 
     pub(crate) fn specs(&self) -> Specs {
@@ -253,7 +289,8 @@ impl TableMetadata {
         let mut next = self.clone();
         if let Some((schema, last_id)) = &commit.schema {
             (next.current_schema_id, next.last_column_id) = (schema.id, *last_id);
-            next.schemas.push(schema.clone());
+            next.schemas
+                .extend(self.schemas.iter().all(|known| known.id != schema.id).then(|| schema.clone()));
         }
         (next.partition_specs, next.last_partition_id) =
             (commit.specs.all.clone(), commit.specs.last_field_id);
@@ -288,8 +325,14 @@ impl TableMetadata {
         ]);
         let mut updates = Vec::new();
         if let Some((schema, last_id)) = &commit.schema {
-            updates.push(json!({ "action": "add-schema", "schema": schema, "last-column-id": last_id }));
-            updates.push(json!({ "action": "set-current-schema", "schema-id": -1 }));
+            let is_known = self.schemas.iter().any(|known| known.id == schema.id);
+            updates.extend(
+                (!is_known)
+                    .then(|| json!({ "action": "add-schema", "schema": schema, "last-column-id": last_id })),
+            );
+            updates.push(
+                json!({ "action": "set-current-schema", "schema-id": if is_known { schema.id } else { -1 } }),
+            );
         }
         let added = commit.specs.all.iter().skip(self.partition_specs.len());
         updates.extend(added.map(|spec| json!({ "action": "add-spec", "spec": spec })));

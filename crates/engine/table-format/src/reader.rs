@@ -14,6 +14,7 @@ use parquet::file::serialized_reader::SerializedPageReader;
 
 use crate::index::KeyIndex;
 use crate::manifest::{Content, FileInfo};
+use crate::rewrite::Copier;
 use crate::rows::{Cell, Column, Rows, field_id};
 use crate::sink::Sink;
 use crate::tree::{DELETED_PATH, DELETED_POSITION};
@@ -185,12 +186,12 @@ impl ParquetFile {
         column.ok_or_else(|| unreadable(&self.info, &"a column lacks rows"))
     }
 
-    /// Passes the rows of a row group that are not deleted to `sink`, which joins row groups up to `bytes_max`. It never splits one, so
-    /// that files which fit into one by their row groups become one. Levels and values are copied, and no record is assembled.
+    /// Passes the rows of a row group that are not deleted through `copier` to `sink`, which joins row groups up to `bytes_max`. One that
+    /// has the current columns is never split, so that files which fit into one by their row groups become one.
     pub fn copy(
         &self,
-        group: usize,
-        span: Span,
+        (group, span): (usize, Span),
+        copier: &mut Copier,
         sink: &mut Sink,
         bytes_max: usize,
         mut index: Option<&mut KeyIndex>,
@@ -204,21 +205,28 @@ impl ParquetFile {
             *column = self.decode_whole(group, &span, chunk)?;
             rows.bytes += column.memory_bytes();
         }
-        let is_other = |(partition, collected): &(_, Rows)| {
-            *partition != self.info.partition
-                || collected.bytes + rows.bytes > bytes_max
-                || collected.schema.root_schema() != schema.root_schema()
-        };
-        if sink.collected.as_ref().is_some_and(is_other) {
-            sink.flush_collected(index.as_deref_mut())?;
+        if let Some(index) = &index {
+            let mut live = Rows::new(&schema);
+            let groups = index.live_rows(&self.info.url, first..first + rows.count as u64);
+            rows.distribute(&groups, std::slice::from_mut(&mut live));
+            rows = live;
         }
-        let groups = match &index {
-            Some(index) => index.live_rows(&self.info.url, first..first + rows.count as u64),
-            None => vec![Some(0); rows.count],
-        };
-        let (_, collected) =
-            sink.collected.get_or_insert_with(|| (self.info.partition.clone(), Rows::new(&schema)));
-        rows.distribute(&groups, std::slice::from_mut(collected));
+        for rows in copier.convert(rows, bytes_max) {
+            let rows = rows.map_err(|error| unreadable(&self.info, &error))?;
+            let is_other = |(partition, collected): &(_, Rows)| {
+                *partition != self.info.partition || collected.bytes + rows.bytes > bytes_max
+            };
+            if sink.collected.as_ref().is_some_and(is_other) {
+                sink.flush_collected(index.as_deref_mut())?;
+            }
+            match &mut sink.collected {
+                Some((_, collected)) => {
+                    let groups = vec![Some(0); rows.count];
+                    rows.distribute(&groups, std::slice::from_mut(collected));
+                }
+                None => sink.collected = Some((self.info.partition.clone(), rows)),
+            }
+        }
         Ok(())
     }
 }

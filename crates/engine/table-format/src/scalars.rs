@@ -8,6 +8,8 @@ use crate::rows::Cell;
 use crate::schema::Primitive;
 use crate::tree::{INT_DIGITS, LONG_DIGITS, decimal_bytes};
 
+/// A double holds every integer up to this one.
+pub(crate) const EXACT_MAX: u64 = 1 << 53;
 const MICROSECOND_NS: i128 = 1_000;
 const SECOND_NS: u128 = 1_000_000_000;
 const DAY_MICROS: i64 = 86_400_000_000;
@@ -31,8 +33,9 @@ pub(crate) fn cell<'a>(
         (Primitive::Float, Scalar::Float(number)) => Cell::Float(number),
         (Primitive::Double, Scalar::Float(number)) => Cell::Double(number.into()),
         (Primitive::Double, Scalar::Double(number)) => Cell::Double(number),
-        // JSON Schema's `number` is a double, however it is written.
-        (Primitive::Double, Scalar::Long(number)) => Cell::Double(number as f64),
+        (Primitive::Double, _) => {
+            Cell::Double(integer(scalar).filter(|number| number.unsigned_abs() <= EXACT_MAX.into())? as f64)
+        }
         (Primitive::Date, Scalar::Date(days)) => Cell::Int(days),
         (Primitive::Time, Scalar::TimeOfDay { count, unit_ns }) => {
             Cell::Long(micros(count.into(), unit_ns).filter(|micros| (0..DAY_MICROS).contains(micros))?)
@@ -40,11 +43,16 @@ pub(crate) fn cell<'a>(
         (Primitive::Timestamp | Primitive::Timestamptz, Scalar::Timestamp { count, unit_ns }) => {
             Cell::Long(micros(count, unit_ns)?)
         }
-        (Primitive::Decimal { precision, .. }, Scalar::Decimal(number)) => {
-            decimal(signed(number.unscaled())?, precision, scratch)?
+        (Primitive::Timestamp | Primitive::Timestamptz, Scalar::String(text)) => {
+            Cell::Long(chrono::DateTime::parse_from_rfc3339(text).ok()?.timestamp_micros())
         }
-        (Primitive::Decimal { precision, scale: 0 }, Scalar::Long(number)) => {
-            decimal(number, precision, scratch)?
+        (Primitive::Decimal { precision, scale }, _) => {
+            let (unscaled, own_scale) = match scalar {
+                Scalar::Decimal(number) => (signed(number.unscaled())?, number.scale()),
+                _ => (integer(scalar)?, 0),
+            };
+            let factor = 10_i128.checked_pow(scale.checked_sub(own_scale)?.try_into().ok()?)?;
+            decimal(unscaled.checked_mul(factor)?, precision, scratch)?
         }
         (Primitive::Uuid, Scalar::Bytes(bytes)) if bytes.len() == 16 => Cell::Bytes(bytes),
         (Primitive::Uuid, Scalar::String(text)) => {
@@ -71,12 +79,25 @@ pub(crate) fn of_key(primitive: Primitive, text: &str) -> Option<Scalar<'_>> {
     }
 }
 
+/// Returns whether a double holds a JSON number: it is finite, and is no integer that a double would round.
+pub(crate) fn is_double(digits: &str) -> bool {
+    if digits.contains(['.', 'e', 'E']) {
+        digits.parse().is_ok_and(f64::is_finite)
+    } else {
+        digits.parse().is_ok_and(|number: i64| number.unsigned_abs() <= EXACT_MAX)
+    }
+}
+
 fn integer(scalar: Scalar<'_>) -> Option<i128> {
     match scalar {
         Scalar::Int(number) => Some(number.into()),
         Scalar::Long(number) => Some(number),
+        // A time in a column of integers is the number that encodes it.
+        Scalar::Date(days) => Some(days.into()),
+        Scalar::TimeOfDay { count, .. } => Some(count.into()),
+        Scalar::Timestamp { count, .. } => Some(count),
         // JSON Schema counts 1.0 as an integer. Above 2^53, the double may not be the number that was written.
-        Scalar::Double(number) if number.fract() == 0.0 && number.abs() < (1_u64 << 53) as f64 => {
+        Scalar::Double(number) if number.fract() == 0.0 && number.abs() < EXACT_MAX as f64 => {
             Some(number as i128)
         }
         _ => None,
@@ -114,7 +135,17 @@ pub(crate) fn signed(bytes: &[u8]) -> Option<i128> {
     })
 }
 
-fn decimal(unscaled: i128, precision: usize, scratch: &mut Vec<u8>) -> Option<Cell<'_>> {
+/// Reads the cell of a decimal.
+pub(crate) fn unscaled_of(cell: Cell<'_>) -> Option<i128> {
+    match cell {
+        Cell::Int(number) => Some(number.into()),
+        Cell::Long(number) => Some(number.into()),
+        Cell::Bytes(bytes) => signed(bytes),
+        Cell::Bool(_) | Cell::Float(_) | Cell::Double(_) => None,
+    }
+}
+
+pub(crate) fn decimal(unscaled: i128, precision: usize, scratch: &mut Vec<u8>) -> Option<Cell<'_>> {
     (unscaled.unsigned_abs() < 10_u128.pow(precision as u32)).then(|| match precision {
         ..=INT_DIGITS => Cell::Int(unscaled as i32),
         _ if precision <= LONG_DIGITS => Cell::Long(unscaled as i64),

@@ -2,10 +2,9 @@
 
 use std::fmt;
 
+pub(crate) use config::table::DECIMAL_DIGITS_MAX;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
-
-pub(crate) const DECIMAL_DIGITS_MAX: usize = 38;
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Schema {
@@ -92,6 +91,11 @@ impl Field {
     pub(crate) fn optional(id: i32, name: &str, kind: Type) -> Self {
         Self { id, name: name.to_owned(), required: false, kind, other: Map::new() }
     }
+
+    /// Returns whether `test` holds for its id, or for one within it.
+    pub(crate) fn has_id(&self, test: &impl Fn(i32) -> bool) -> bool {
+        test(self.id) || self.kind.has_id(test)
+    }
 }
 
 impl Schema {
@@ -132,6 +136,27 @@ impl Type {
         }
     }
 
+    /// Returns whether `test` holds for the id of a field, element, key or value within it.
+    pub(crate) fn has_id(&self, test: &impl Fn(i32) -> bool) -> bool {
+        match self {
+            Self::Primitive(_) => false,
+            Self::List { element_id, element, .. } => test(*element_id) || element.has_id(test),
+            Self::Map { key_id, value_id, value, .. } => {
+                test(*key_id) || test(*value_id) || value.has_id(test)
+            }
+            Self::Struct { fields } => fields.iter().any(|field| field.has_id(test)),
+        }
+    }
+
+    /// Returns the fields of the struct that it is, or that its lists and maps lead to.
+    pub(crate) fn inner_fields(&mut self) -> Option<&mut Vec<Field>> {
+        match self {
+            Self::Primitive(_) => None,
+            Self::List { element: inner, .. } | Self::Map { value: inner, .. } => inner.inner_fields(),
+            Self::Struct { fields } => Some(fields),
+        }
+    }
+
     fn fields(&self) -> &[Field] {
         if let Self::Struct { fields } = self { fields } else { &[] }
     }
@@ -164,6 +189,31 @@ impl Primitive {
             {
                 Some(Self::Decimal { precision: precision.max(wider), scale })
             }
+            _ => None,
+        }
+    }
+
+    /// Returns the narrowest type that holds the numbers of both. A double counts as holding a long, which it does up to 2^53.
+    pub(crate) fn joined(self, other: Self) -> Option<Self> {
+        let is_binary_number = |it| matches!(it, Self::Int | Self::Long | Self::Float | Self::Double);
+        if let Some(widened) = self.widened(other) {
+            return Some(widened);
+        } else if is_binary_number(self) && is_binary_number(other) {
+            return Some(Self::Double);
+        }
+        let (own_whole, own_scale) = self.digits()?;
+        let (other_whole, other_scale) = other.digits()?;
+        let scale = own_scale.max(other_scale);
+        let precision = own_whole.max(other_whole) + scale;
+        (precision <= DECIMAL_DIGITS_MAX).then_some(Self::Decimal { precision, scale })
+    }
+
+    /// Returns the digits that an exact number can have before and after its point.
+    fn digits(self) -> Option<(usize, usize)> {
+        match self {
+            Self::Int => Some((10, 0)),
+            Self::Long => Some((19, 0)),
+            Self::Decimal { precision, scale } => Some((precision.checked_sub(scale)?, scale)),
             _ => None,
         }
     }

@@ -1,14 +1,22 @@
 //! Writes the events of a payload into columns, with Parquet's definition and repetition levels.
+//!
+//! A value that its column cannot hold is null there, and is returned for the [extra column](crate::extra).
+
+mod json;
 
 use std::ops::ControlFlow;
 
-use schema_formats::Format;
+use schema_formats::json::Json;
 use schema_formats::value::{Event, JsonWriter, Scalar, Visitor};
+use schema_formats::{Format, parse_json};
 
+use crate::casts::{self, Cast};
 use crate::evolution::{Binding, Members, ROW, Target};
 use crate::rows::Rows;
-use crate::scalars;
+use crate::schema::Primitive;
 use crate::tree::{Node, Tree};
+use crate::{extra, scalars};
+pub(crate) use json::JsonSource;
 
 /// Memory of one row. A few bytes can stand for very many nulls and zeros.
 const ROW_BYTES_MAX: usize = 64 << 20;
@@ -28,41 +36,30 @@ pub(crate) struct RowWriter {
     scratch: Vec<u8>,
     /// Hashes of the keys of the open maps.
     map_keys: Vec<u64>,
-    /// The last value has a member that its binding lacks.
-    pub(crate) has_skipped: bool,
 }
 
 impl RowWriter {
     pub(crate) fn new(tree: Tree) -> Self {
         let (rows, written_in) = (Rows::new(&tree.schema), vec![0; tree.id_count()]);
-        Self {
-            tree,
-            rows,
-            written_in,
-            structs: 1,
-            row: (1, 0),
-            scratch: Vec::new(),
-            map_keys: Vec::new(),
-            has_skipped: false,
-        }
+        Self { tree, rows, written_in, structs: 1, row: (1, 0), scratch: Vec::new(), map_keys: Vec::new() }
     }
 
-    /// Writes a column of the row, or all that a value's members are bound to. `walk` passes the value to the visitor.
+    /// Writes a column of the row, or all that a value's members are bound to. `walk` passes the value to the visitor. Returns the parts
+    /// that fit no column.
     pub(crate) fn write(
         &mut self,
         binding: &Binding,
         format: Format,
         walk: impl FnOnce(&mut dyn Visitor) -> Result<(), String>,
-    ) -> Result<(), String> {
-        self.has_skipped = false;
+    ) -> Result<Option<Json>, String> {
         let mut shredder = Shredder::new(self, binding, format);
         walk(&mut shredder)?;
-        shredder.error.map_or(Ok(()), Err)
+        shredder.error.map_or(Ok(shredder.extra), Err)
     }
 
     pub(crate) fn write_scalar(&mut self, binding: &Binding, scalar: Scalar<'_>) -> Result<(), String> {
         self.written_in[binding.id as usize] = self.row.0;
-        self.scalar(binding.id, 0, scalar)
+        self.scalar(binding.id, 0, scalar).ok_or_else(|| mismatch(self.tree.node(binding.id)))
     }
 
     /// Writes nulls for the columns that the row has left out. It can still be discarded.
@@ -93,16 +90,33 @@ impl RowWriter {
         self.row = (self.structs, self.rows.bytes);
     }
 
-    fn scalar(&mut self, id: i32, repetition: i16, scalar: Scalar<'_>) -> Result<(), String> {
+    /// Returns `None`, and writes nothing, if the column cannot hold the value.
+    fn scalar(&mut self, id: i32, repetition: i16, scalar: Scalar<'_>) -> Option<()> {
         let node = self.tree.node(id);
         if matches!(scalar, Scalar::Null) {
             fill(&mut self.rows, node, node.defined - 1, repetition);
-            return Ok(());
+            return Some(());
         }
-        let cell = node.primitive.and_then(|primitive| scalars::cell(primitive, scalar, &mut self.scratch));
-        let cell = Some(cell.ok_or_else(|| mismatch(node))?);
-        self.rows.bytes += self.rows.columns[node.columns.start].push(node.defined, repetition, cell);
-        Ok(())
+        let cell = scalars::cell(node.primitive?, scalar, &mut self.scratch)?;
+        self.rows.bytes += self.rows.columns[node.columns.start].push(node.defined, repetition, Some(cell));
+        Some(())
+    }
+
+    /// Like [`Self::scalar`], for text that is converted to the column's type.
+    fn cast(&mut self, id: i32, repetition: i16, cast: Cast, text: &str) -> Option<()> {
+        let mut bytes = Vec::new();
+        self.scalar(id, repetition, cast.parse(self.tree.node(id).primitive?, text, &mut bytes)?)
+    }
+
+    /// Returns whether an object or array is stored as JSON text there.
+    fn takes_json_text(&self, binding: &Binding) -> bool {
+        match binding.target {
+            Target::Json => true,
+            Target::Cast(cast) => {
+                !cast.is_time_of_day && self.tree.node(binding.id).primitive == Some(Primitive::String)
+            }
+            _ => false,
+        }
     }
 
     /// Writes nulls for the fields that the struct value with this number has left out.
@@ -124,7 +138,6 @@ fn fill(rows: &mut Rows, node: &Node, definition: i16, repetition: i16) {
 fn mismatch(node: &Node) -> String {
     match node.primitive {
         Some(primitive) => format!("field {} has a value that is not a valid {primitive}", node.name),
-        None if node.name.is_empty() => "it is not an object".to_owned(),
         None => format!("field {} has a value of another type than its schema", node.name),
     }
 }
@@ -138,12 +151,17 @@ struct Frame<'a> {
     position: usize,
     /// The number of a struct value.
     number: u64,
+    /// The name of the current member, if the binding does not have it.
+    key: Option<String>,
+    /// The members that fit no column, or their parts that do not.
+    extra: Vec<(String, Json)>,
 }
 
-/// A value that is written as JSON text, or skipped.
-struct Subtree {
-    /// The writer, the field id and the repetition level.
-    json: Option<(JsonWriter, i32, i16)>,
+/// A value whose events are collected as JSON text, or skipped.
+struct Subtree<'a> {
+    writer: Option<JsonWriter>,
+    /// Its binding and repetition level, unless it is a member that has none.
+    place: Option<(&'a Binding, i16)>,
     depth: usize,
 }
 
@@ -155,16 +173,16 @@ struct Shredder<'a> {
     next: Option<(&'a Binding, i16)>,
     /// The branch that the next value takes, if it belongs to a union.
     branch: Option<&'a Binding>,
-    subtree: Option<Subtree>,
+    subtree: Option<Subtree<'a>>,
+    /// The parts of the whole value that fit no column.
+    extra: Option<Json>,
     events: usize,
     error: Option<String>,
 }
 
 impl Visitor for Shredder<'_> {
     fn visit(&mut self, event: Event<'_>) -> ControlFlow<()> {
-        self.events += 1;
-        let is_too_large = self.out.rows.bytes - self.out.row.1 > ROW_BYTES_MAX || self.events > EVENTS_MAX;
-        let handled = if is_too_large { Err(too_large()) } else { self.handle(event) };
+        let handled = self.check_size().and_then(|()| self.handle(event));
         let Err(error) = handled else { return ControlFlow::Continue(()) };
         self.error = Some(error);
         ControlFlow::Break(())
@@ -178,7 +196,23 @@ fn too_large() -> String {
 impl<'a> Shredder<'a> {
     fn new(out: &'a mut RowWriter, binding: &'a Binding, format: Format) -> Self {
         let next = Some((binding, 0));
-        Self { out, format, frames: Vec::new(), next, branch: None, subtree: None, events: 0, error: None }
+        Self {
+            out,
+            format,
+            frames: Vec::new(),
+            next,
+            branch: None,
+            subtree: None,
+            extra: None,
+            events: 0,
+            error: None,
+        }
+    }
+
+    fn check_size(&mut self) -> Result<(), String> {
+        self.events += 1;
+        let is_too_large = self.out.rows.bytes - self.out.row.1 > ROW_BYTES_MAX || self.events > EVENTS_MAX;
+        if is_too_large { Err(too_large()) } else { Ok(()) }
     }
 
     fn handle(&mut self, event: Event<'_>) -> Result<(), String> {
@@ -194,7 +228,14 @@ impl<'a> Shredder<'a> {
                 self.branch = members.and_then(|members| members.find(name, 0)).map(|(_, branch)| branch);
                 Ok(())
             }
-            Event::UnknownFields => Ok(()),
+            Event::Meaning(scalar)
+                if self.branch.or(self.peek()).is_some_and(|it| matches!(it.target, Target::Cast(_))) =>
+            {
+                self.begin_value(Event::Scalar(scalar))?;
+                self.subtree = Some(Subtree { writer: None, place: None, depth: 0 });
+                Ok(())
+            }
+            Event::Meaning(_) | Event::UnknownFields => Ok(()),
         }
     }
 
@@ -209,7 +250,7 @@ impl<'a> Shredder<'a> {
     fn begin_entry(&mut self) -> i16 {
         let Some(frame) = self.frames.last_mut() else { return 0 };
         frame.position += 1;
-        if frame.position == 1 { frame.repetition } else { self.out.tree.node(frame.binding.id).repeated }
+        if frame.position == 1 { frame.repetition } else { self.out.tree.node(frame.binding.id).inner.1 }
     }
 
     fn key(&mut self, name: &str) -> Result<(), String> {
@@ -221,16 +262,19 @@ impl<'a> Shredder<'a> {
                     self.out.written_in[member.id as usize] = frame.number;
                     (member, frame.repetition)
                 });
-                self.out.has_skipped |= self.next.is_none();
+                frame.key = self.next.is_none().then(|| name.to_owned());
             }
             Target::Map(key_id, value) => {
+                name.clone_into(frame.key.get_or_insert_default());
                 let repetition = self.begin_entry();
-                let node = self.out.tree.node(*key_id);
-                let key = node
+                let key = self
+                    .out
+                    .tree
+                    .node(*key_id)
                     .primitive
-                    .and_then(|primitive| scalars::of_key(primitive, name))
-                    .ok_or_else(|| mismatch(node))?;
-                self.out.scalar(*key_id, repetition, key)?;
+                    .and_then(|primitive| scalars::of_key(primitive, name));
+                let written = key.and_then(|key| self.out.scalar(*key_id, repetition, key));
+                written.ok_or_else(|| mismatch(self.out.tree.node(*key_id)))?;
                 self.out.map_keys.push(twox_hash::XxHash3_64::oneshot(name.as_bytes()));
                 self.next = Some((value, repetition));
             }
@@ -239,51 +283,91 @@ impl<'a> Shredder<'a> {
         Ok(())
     }
 
-    fn begin_value(&mut self, event: Event<'_>) -> Result<(), String> {
-        let Some(mut binding) = self.peek() else {
-            self.subtree = Some(Subtree { json: None, depth: 0 });
-            return self.continue_subtree(event);
-        };
-        let (repetition, branch) =
-            (self.next.take().map_or_else(|| self.begin_entry(), |(_, level)| level), self.branch.take());
+    /// Begins the next value, and returns where it goes. If that is a union, it opens the branch that has been announced, or else the one
+    /// that is named `json_type`.
+    fn enter(&mut self, json_type: &str) -> Option<(&'a Binding, i16)> {
+        let binding = self.peek()?;
+        let repetition = self.next.take().map_or_else(|| self.begin_entry(), |(_, level)| level);
         if self.frames.is_empty() {
             self.out.written_in[binding.id as usize] = self.out.row.0;
         }
-        let is_null = matches!(event, Event::Scalar(Scalar::Null));
-        if let Some(members) = union_members(binding).filter(|_| !is_null) {
-            let branch = branch.or_else(|| Some(members.find(json_type(event), 0)?.1));
-            let branch = branch.ok_or_else(|| mismatch(self.out.tree.node(binding.id)))?;
-            self.out.written_in[branch.id as usize] = self.open(binding, repetition);
-            binding = branch;
-        }
-        match (&binding.target, event) {
-            (Target::Json, _) if !is_null => {
-                let json = Some((JsonWriter::new(self.format, ROW_BYTES_MAX), binding.id, repetition));
-                self.subtree = Some(Subtree { json, depth: 0 });
-                self.continue_subtree(event)
-            }
-            (_, Event::Scalar(scalar)) => {
-                self.out.scalar(binding.id, repetition, scalar).and_then(|()| self.end_value())
-            }
-            (Target::Struct(_) | Target::Map(..), Event::StartObject)
-            | (Target::List(_), Event::StartArray) => {
+        let announced = self.branch.take();
+        let members = union_members(binding).filter(|_| json_type != "null");
+        let Some(branch) =
+            members.and_then(|members| announced.or_else(|| Some(members.find(json_type, 0)?.1)))
+        else {
+            return Some((binding, repetition));
+        };
+        self.out.written_in[branch.id as usize] = self.open(binding, repetition);
+        Some((branch, repetition))
+    }
+
+    fn begin_value(&mut self, event: Event<'_>) -> Result<(), String> {
+        let place = self.enter(json_type(event));
+        match (place.map(|(binding, repetition)| (binding, &binding.target, repetition)), event) {
+            (Some((binding, Target::Struct(_) | Target::Map(..), repetition)), Event::StartObject)
+            | (Some((binding, Target::List(_), repetition)), Event::StartArray) => {
                 self.open(binding, repetition);
-                Ok(())
+                return Ok(());
             }
-            _ => Err(mismatch(self.out.tree.node(binding.id))),
+            (Some((binding, _, _)), Event::Scalar(Scalar::Null)) if binding.id == ROW => return Ok(()),
+            (Some((_, Target::Json, _)), Event::Scalar(scalar)) if scalar != Scalar::Null => {}
+            (Some((binding, target, repetition)), Event::Scalar(scalar)) => {
+                let written = self.out.scalar(binding.id, repetition, scalar).or_else(|| match target {
+                    Target::Cast(cast) => {
+                        self.out.cast(binding.id, repetition, *cast, &casts::text_of(scalar))
+                    }
+                    _ => None,
+                });
+                if written.is_some() {
+                    return self.end_value();
+                }
+            }
+            _ => {}
         }
+        self.subtree =
+            Some(Subtree { writer: Some(JsonWriter::new(self.format, ROW_BYTES_MAX)), place, depth: 0 });
+        self.continue_subtree(event)
+    }
+
+    /// Ends a value that fits no column.
+    fn reject(&mut self, place: Option<(&Binding, i16)>, json: Json) -> Result<(), String> {
+        self.keep_extra(json);
+        let Some((binding, repetition)) = place else { return Ok(()) };
+        if binding.id == ROW {
+            return Err("it is not an object".to_owned());
+        }
+        self.out.scalar(binding.id, repetition, Scalar::Null);
+        self.end_value()
+    }
+
+    /// Keeps what fits no column of the current value.
+    fn keep_extra(&mut self, json: Json) {
+        let Some(frame) = self.frames.iter_mut().rfind(|frame| union_members(frame.binding).is_none()) else {
+            self.extra = Some(json);
+            return;
+        };
+        let name = match (&frame.key, &frame.binding.target) {
+            (Some(key), _) => key.clone(),
+            (None, Target::Struct(members)) => members.name(frame.position - 1).to_owned(),
+            (None, _) => (frame.position - 1).to_string(),
+        };
+        frame.extra.push((name, json));
     }
 
     /// Returns the new frame's number.
     fn open(&mut self, binding: &'a Binding, repetition: i16) -> u64 {
         self.out.structs += 1;
         let number = if binding.id == ROW { self.out.row.0 } else { self.out.structs };
-        self.frames.push(Frame { binding, repetition, position: 0, number });
+        self.frames.push(Frame { binding, repetition, position: 0, number, key: None, extra: Vec::new() });
         number
     }
 
     fn close(&mut self) -> Result<(), String> {
-        let Some(Frame { binding, repetition, position, number }) = self.frames.pop() else { return Ok(()) };
+        let Some(Frame { binding, repetition, position, number, extra, .. }) = self.frames.pop() else {
+            return Ok(());
+        };
+        extra::object(extra).into_iter().for_each(|extra| self.keep_extra(extra));
         let node = self.out.tree.node(binding.id);
         match binding.target {
             // The row is filled once Ottla's own columns are written too.
@@ -316,7 +400,7 @@ impl<'a> Shredder<'a> {
 
     fn continue_subtree(&mut self, event: Event<'_>) -> Result<(), String> {
         let Some(subtree) = &mut self.subtree else { return Ok(()) };
-        if subtree.json.as_mut().is_some_and(|(writer, ..)| writer.visit(event).is_break()) {
+        if subtree.writer.as_mut().is_some_and(|writer| writer.visit(event).is_break()) {
             return Err(too_large());
         }
         match event {
@@ -324,13 +408,19 @@ impl<'a> Shredder<'a> {
             Event::EndObject | Event::EndArray => subtree.depth -= 1,
             _ => {}
         }
-        let Some((writer, id, repetition)) =
-            self.subtree.take_if(|subtree| subtree.depth == 0).and_then(|it| it.json)
+        let Some(Subtree { writer: Some(writer), place, .. }) =
+            self.subtree.take_if(|subtree| subtree.depth == 0)
         else {
             return Ok(());
         };
-        self.out.scalar(id, repetition, Scalar::String(&writer.finish().text))?;
-        self.end_value()
+        let text = writer.finish().text;
+        match place.filter(|(binding, _)| self.out.takes_json_text(binding)) {
+            Some((binding, repetition)) => {
+                self.out.scalar(binding.id, repetition, Scalar::String(&text));
+                self.end_value()
+            }
+            None => self.reject(place, parse_json(text.as_bytes()).map_err(|error| error.0)?),
+        }
     }
 }
 
@@ -343,6 +433,7 @@ fn json_type(event: Event<'_>) -> &'static str {
     match event {
         Event::StartObject => "object",
         Event::StartArray => "array",
+        Event::Scalar(Scalar::Null) => "null",
         Event::Scalar(Scalar::Bool(_)) => "boolean",
         Event::Scalar(Scalar::String(_)) => "string",
         _ => "number",

@@ -236,18 +236,13 @@ impl Sink {
     }
 }
 
-/// Identifies a file's columns. It is part of the file's name, so that compaction can choose files without opening them.
+/// Identifies a file's columns. It is part of the file's name, because release 0.4 merges only files that have the same.
 fn fingerprint(schema: &SchemaDescriptor) -> u64 {
     let columns = schema
         .columns()
         .iter()
         .map(|it| (field_id(it), it.path().string(), it.physical_type(), it.type_precision()));
     twox_hash::XxHash3_64::oneshot(format!("{:?}", columns.collect::<Vec<_>>()).as_bytes())
-}
-
-/// Returns the [`fingerprint`] in the name of a file that Ottla wrote.
-pub(crate) fn fingerprint_in(url: &str) -> Option<&str> {
-    Some(Attempt::of_file(url)?.1.strip_suffix(".parquet")?.rsplit_once('-')?.1)
 }
 
 fn write_column(writer: &mut ColumnWriter<'_>, column: Column) -> Result<usize, ParquetError> {

@@ -2,22 +2,23 @@
 
 use std::sync::Arc;
 
-use config::table::{Decoding, TableSettings};
+use config::table::{Decoding, FieldTypes, TableSettings};
 use hashbrown::HashMap;
 use model::Record;
+use schema_formats::connect::{ConnectType, open_envelope};
 use schema_formats::framing::{Frame, KEY_HEADER, SchemaId, VALUE_HEADER};
 use schema_formats::json::Json;
 use schema_formats::shape::Shape;
 use schema_formats::value::{Event, Scalar, Visitor};
-use schema_formats::{Format, Schema, parse_json, visit_parsed_json};
+use schema_formats::{Format, Schema, parse_json, parse_json_with_nan};
 
-use crate::connect::{ConnectType, open_envelope};
 use crate::debezium::{self, Operation, Unwrapper};
 use crate::evolution::{Binding, Columns};
-use crate::extra::{self, EXTRA_COLUMN};
+use crate::extra::EXTRA_COLUMN;
 use crate::inference::Inference;
 use crate::key_map::KeyHash;
-use crate::shred::RowWriter;
+use crate::shapes;
+use crate::shred::{JsonSource, RowWriter};
 use crate::tree::Tree;
 
 pub(crate) const KEY_COLUMN: &str = "_kafka_key";
@@ -68,13 +69,13 @@ enum Content<'r> {
     Bytes(&'r [u8]),
     /// A change event in Avro or Protobuf.
     Event(&'r [u8]),
-    /// With the parts that inference has taken out.
-    Json(Operation, Json, Option<Json>),
+    Json(Operation, Json),
 }
 
 pub(crate) struct Sources {
     decodings: [Decoding; 2],
     unwraps_debezium: bool,
+    types: FieldTypes,
     schemas: Box<dyn Schemas>,
     /// The latest schemas of the key's and the value's subject.
     latest: [Option<SchemaId>; 2],
@@ -82,9 +83,12 @@ pub(crate) struct Sources {
     /// By part, the last schema of an envelope.
     envelopes: [Option<(Json, Arc<Source>)>; 2],
     pub(crate) inference: Inference,
-    inferred: Option<Arc<Source>>,
+    /// The source of plain JSON, and the shape that it was bound for.
+    inferred: Option<(Shape, Arc<Source>)>,
+    /// Inference has changed its shape since this was taken.
+    pub(crate) has_inferred: bool,
     pub(crate) columns: Columns,
-    /// Set once a source has JSON.
+    /// Set once a source has JSON, or a value has needed it.
     pub(crate) extra: Option<Binding>,
     /// The layout of the columns, if a source has changed them since this was taken.
     pub(crate) new_tree: Option<Tree>,
@@ -116,7 +120,9 @@ impl Sources {
             schemas,
             known: HashMap::new(),
             envelopes: [None, None],
-            inference: Inference::of(&columns),
+            types: settings.types.clone(),
+            inference: Inference::of(&columns, settings.types.clone()),
+            has_inferred: false,
             inferred: None,
             columns,
             extra: None,
@@ -171,10 +177,9 @@ impl Sources {
 
     /// Lets inference see a value before any column is added for it.
     pub(crate) fn sample(&mut self, value: &[u8]) {
-        let plain = parse_json(value).ok().and_then(|json| open_envelope(json).err());
-        if let Some(Ok((Operation::Write, mut row))) = plain.map(|json| self.row_of(Part::Value, json)) {
-            self.inference.absorb(&mut row);
-            self.inference.growth.has_widened = false;
+        let plain = parse_json_with_nan(value).ok().and_then(|json| open_envelope(json).err());
+        if let Some(Ok((Operation::Write, row))) = plain.map(|json| self.row_of(Part::Value, json)) {
+            self.inference.observe(&as_object(row), self.columns.last_id);
         }
     }
 
@@ -200,8 +205,9 @@ impl Sources {
         let content = match source.reader {
             Reader::JsonText if !is_event => Content::Bytes(payload),
             Reader::JsonSchema | Reader::JsonText => {
-                let (operation, row) = self.row_of(part, parse_json(payload).map_err(|error| error.0)?)?;
-                Content::Json(operation, row, None)
+                let (operation, row) =
+                    self.row_of(part, parse_json_with_nan(payload).map_err(|error| error.0)?)?;
+                Content::Json(operation, row)
             }
             _ if is_event => Content::Event(payload),
             _ => Content::Bytes(payload),
@@ -218,29 +224,36 @@ impl Sources {
     }
 
     fn locate_json<'r>(&mut self, part: Part, data: &[u8]) -> Result<Payload<'r>, String> {
-        let (schema, (operation, mut row)) = match open_envelope(parse_json(data).map_err(|error| error.0)?) {
-            // Connect's form of a tombstone.
-            Ok((_, Json::Null)) => (Json::Null, (Operation::Delete, Json::Null)),
-            Ok((schema, payload)) => (schema, self.row_of(part, payload)?),
-            Err(plain) => (Json::Null, self.row_of(part, plain)?),
-        };
-        let (source, extra) = match (schema, part) {
-            (Json::Null, Part::Key) => (self.source((part, None, Vec::new()))?, None),
+        let (schema, (operation, mut row)) =
+            match open_envelope(parse_json_with_nan(data).map_err(|error| error.0)?) {
+                // Connect's form of a tombstone.
+                Ok((_, Json::Null)) => (Json::Null, (Operation::Delete, Json::Null)),
+                Ok((schema, payload)) => (schema, self.row_of(part, payload)?),
+                Err(plain) => (Json::Null, self.row_of(part, plain)?),
+            };
+        let source = match (schema, part) {
+            (Json::Null, Part::Key) => self.source((part, None, Vec::new()))?,
             (Json::Null, Part::Value) => {
-                let extra = self.inference.absorb(&mut row);
-                (self.inferred_source()?, extra)
+                row = as_object(row);
+                self.inference.observe(&row, self.columns.last_id);
+                self.inferred_source()?
             }
-            (schema, _) => (self.envelope_source(part, schema)?, None),
+            (schema, _) => self.envelope_source(part, schema)?,
         };
-        Ok(Payload { source, content: Content::Json(operation, row, extra) })
+        Ok(Payload { source, content: Content::Json(operation, row) })
     }
 
     fn inferred_source(&mut self) -> Result<Arc<Source>, String> {
-        if let Some(source) = self.inferred.as_ref().filter(|_| !self.inference.growth.has_changed) {
+        let may_have_changed = self.inference.settle();
+        let is_current = |(shape, _): &&(Shape, _)| !may_have_changed || *shape == self.inference.shape();
+        if let Some((_, source)) = self.inferred.as_ref().filter(is_current) {
             return Ok(Arc::clone(source));
         }
-        let source = self.bind(Part::Value, Reader::Inferred, &self.inference.shape.clone())?;
-        (self.inferred, self.inference.growth.has_changed) = (Some(Arc::clone(&source)), false);
+        self.inferred = None;
+        let shape = self.inference.shape();
+        let source = self.bind(Part::Value, Reader::Inferred, shape.clone())?;
+        self.inferred = Some((shape, Arc::clone(&source)));
+        self.has_inferred |= may_have_changed;
         Ok(source)
     }
 
@@ -256,7 +269,7 @@ impl Sources {
             ConnectType::of(&schema)
         };
         let shape = of.shape();
-        let source = self.bind(part, Reader::Connect(of), &shape)?;
+        let source = self.bind(part, Reader::Connect(of), shape)?;
         self.envelopes[part as usize] = Some((schema, Arc::clone(&source)));
         Ok(source)
     }
@@ -291,23 +304,37 @@ impl Sources {
             (None, _) => (Reader::JsonText, Shape::Json),
         };
         let shape = if self.is_event(*part) { debezium::row_shape(shape)? } else { shape };
-        self.bind(*part, reader, &shape)
+        self.bind(*part, reader, shape)
     }
 
-    fn bind(&mut self, part: Part, reader: Reader, shape: &Shape) -> Result<Arc<Source>, String> {
+    fn bind(&mut self, part: Part, reader: Reader, shape: Shape) -> Result<Arc<Source>, String> {
         let mut columns = self.columns.clone();
         let binding = match part {
-            Part::Key => columns.bind_own(KEY_COLUMN, shape),
-            Part::Value => columns.bind_value(shape),
+            Part::Key => columns.bind_own(KEY_COLUMN, &shapes::with_types(shape, KEY_COLUMN, &self.types)),
+            Part::Value => columns.bind_value(&shapes::with_types(shape, "", &self.types)),
         };
-        let extra = matches!(reader, Reader::JsonSchema | Reader::Inferred)
-            .then(|| columns.bind_own(EXTRA_COLUMN, &Shape::String));
+        self.adopt(columns, matches!(reader, Reader::JsonSchema | Reader::Inferred))?;
+        Ok(Arc::new(Source { reader, binding }))
+    }
+
+    pub(crate) fn add_extra_column(&mut self) -> Result<(), String> {
+        self.adopt(self.columns.clone(), true)
+    }
+
+    /// Continues with these columns, unless they exceed the limits.
+    fn adopt(&mut self, mut columns: Columns, needs_extra: bool) -> Result<(), String> {
+        let extra = needs_extra.then(|| columns.bind_own(EXTRA_COLUMN, &Shape::String));
         if columns.schema != self.columns.schema {
             self.new_tree = Some(Tree::new(&columns.schema.fields, columns.last_id)?);
         }
         (self.columns, self.extra) = (columns, extra.or_else(|| self.extra.take()));
-        Ok(Arc::new(Source { reader, binding }))
+        Ok(())
     }
+}
+
+/// Puts a value that has no fields into the field `value`.
+pub(crate) fn as_object(json: Json) -> Json {
+    if matches!(json, Json::Object(_)) { json } else { Json::Object(vec![("value".to_owned(), json)]) }
 }
 
 impl Payload<'_> {
@@ -316,17 +343,16 @@ impl Payload<'_> {
         let Source { reader, binding } = &*self.source;
         let format = if let Reader::Schema(schema, _) = reader { schema.format() } else { Format::Json };
         let mut operation = Operation::Write;
-        match self.content {
-            Content::Json(operation, json, extra) => {
-                writer.write(binding, format, |visitor| match reader {
-                    Reader::Connect(of) => of.visit(&json, visitor),
-                    _ => visit_parsed_json(&json, visitor).map_err(|error| error.0),
-                })?;
-                let has_undeclared = writer.has_skipped && matches!(reader, Reader::JsonSchema);
-                return Ok((
-                    operation,
-                    if has_undeclared { extra::undeclared(binding, &json) } else { extra },
-                ));
+        let extra = match self.content {
+            Content::Json(found, json) => {
+                operation = found;
+                match reader {
+                    Reader::Connect(of) => {
+                        writer.write(binding, format, |visitor| of.visit(&json, visitor))?
+                    }
+                    Reader::JsonSchema => writer.write_json(binding, &json, JsonSource::Declared)?,
+                    _ => writer.write_json(binding, &json, JsonSource::Plain)?,
+                }
             }
             // The text is stored unchanged, so that its numbers keep their digits.
             Content::Bytes(text) if matches!(reader, Reader::JsonText) => {
@@ -336,17 +362,18 @@ impl Payload<'_> {
                     binding,
                     Scalar::String(str::from_utf8(text).map_err(|error| error.to_string())?),
                 )?;
+                None
             }
             Content::Bytes(payload) => {
-                writer.write(binding, format, |visitor| reader.walk(payload, visitor))?;
+                writer.write(binding, format, |visitor| reader.walk(payload, visitor))?
             }
             Content::Event(payload) => writer.write(binding, format, |row| {
                 let mut event = Unwrapper::new(row);
                 reader.walk(payload, &mut event)?;
                 event.operation().map(|found| operation = found)
             })?,
-        }
-        Ok((operation, None))
+        };
+        Ok((operation, extra))
     }
 }
 

@@ -1,10 +1,12 @@
 //! A table in memory, through its whole life. `tests/tables` reads real tables with other engines.
 
+mod columns;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use bytes::Bytes;
-use config::table::{Decoding, OnInvalid, TableSettings};
+use config::table::{Decoding, FieldTypes, OnInvalid, TableSettings};
 use model::Record;
 use schema_formats::Schema;
 use schema_formats::framing::SchemaId;
@@ -35,6 +37,7 @@ fn scratch() -> NewScratch {
 struct Lake {
     is_upsert: bool,
     value: Decoding,
+    types: FieldTypes,
     row_group_bytes: usize,
     table: Arc<TableMetadata>,
     manifests: Vec<Arc<Manifest>>,
@@ -50,6 +53,7 @@ impl Lake {
         Self {
             is_upsert,
             value: Decoding::String,
+            types: FieldTypes::default(),
             row_group_bytes: usize::MAX,
             table,
             manifests: Vec::new(),
@@ -71,6 +75,7 @@ impl Lake {
             key: Decoding::Bytes,
             value: self.value,
             partitioning: Vec::new(),
+            types: self.types.clone(),
             unwraps_debezium: false,
             commit_interval: std::time::Duration::ZERO,
             starts_at_end: false,
@@ -152,19 +157,31 @@ impl Lake {
         if replaced.is_empty() {
             return;
         }
+        let sink = self.copy(&replaced, &mut Copier::new(&self.table).unwrap(), index.as_mut());
+        self.commit(Change::of_compaction(sink, &replaced, self.checkpoint()));
+    }
+
+    fn copy(&mut self, replaced: &[FileInfo], copier: &mut Copier, mut index: Option<&mut KeyIndex>) -> Sink {
         let mut sink = self.sink();
         for (file, span) in replaced.iter().filter(|it| it.content == Content::Data).map(|it| self.open(it)) {
             for group in 0..file.row_groups() {
-                file.copy(group, span.clone(), &mut sink, self.row_group_bytes, index.as_mut()).unwrap();
+                file.copy(
+                    (group, span.clone()),
+                    copier,
+                    &mut sink,
+                    self.row_group_bytes,
+                    index.as_deref_mut(),
+                )
+                .unwrap();
             }
         }
-        sink.flush_collected(index.as_mut()).unwrap();
-        if let Some(index) = &mut index {
-            index.replace_files(&replaced);
+        sink.flush_collected(index.as_deref_mut()).unwrap();
+        if let Some(index) = index {
+            index.replace_files(replaced);
             sink.write_deletes(index, usize::MAX).unwrap();
         }
         self.upload(&mut sink);
-        self.commit(Change::of_compaction(sink, &replaced, self.checkpoint()));
+        sink
     }
 
     fn commit(&mut self, change: Change) {

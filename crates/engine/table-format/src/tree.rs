@@ -23,10 +23,10 @@ pub(crate) struct Node {
     pub(crate) columns: Range<usize>,
     /// The definition level at which the field is not null.
     pub(crate) defined: i16,
-    /// For a list or map, the repetition level of its further entries.
-    pub(crate) repeated: i16,
+    /// The levels of the parent of its children. Within a list or map, that is an entry.
+    pub(crate) inner: Levels,
     pub(crate) primitive: Option<Primitive>,
-    /// The ids of a struct's fields.
+    /// The ids of a struct's fields, of a list's element, or of a map's key and value.
     pub(crate) children: Vec<i32>,
 }
 
@@ -39,7 +39,7 @@ pub(crate) struct Tree {
 }
 
 /// The definition and repetition level of a field's parent.
-type Levels = (i16, i16);
+pub(crate) type Levels = (i16, i16);
 
 struct Builder {
     nodes: Vec<Node>,
@@ -57,11 +57,17 @@ impl Tree {
             .and_then(|fields| Parquet::group_type_builder("table").with_fields(fields).build());
         let root = root.map_err(|error| format!("failed to store the table's schema as Parquet: {error}"))?;
         builder.nodes[ROW as usize].children = fields.iter().map(|field| field.id).collect();
+        builder.nodes[ROW as usize].columns = 0..builder.columns;
         Ok(Self { schema: Arc::new(SchemaDescriptor::new(root.into())), nodes: builder.nodes })
     }
 
     pub(crate) fn node(&self, id: i32) -> &Node {
         &self.nodes[id as usize]
+    }
+
+    /// Returns whether it has a field with this id.
+    pub(crate) fn has(&self, id: i32) -> bool {
+        usize::try_from(id).ok().and_then(|id| self.nodes.get(id)).is_some_and(|node| node.defined > 0)
     }
 
     pub(crate) fn id_count(&self) -> usize {
@@ -86,7 +92,7 @@ impl Builder {
     ) -> Result<TypePtr> {
         let defined = levels.0 + i16::from(repetition == Repetition::OPTIONAL);
         let (first_column, inner) = (self.columns, (defined + 1, levels.1 + 1));
-        let mut node = Node { name: name.to_owned(), defined, repeated: inner.1, ..Node::default() };
+        let mut node = Node { name: name.to_owned(), defined, inner, ..Node::default() };
         let group = Parquet::group_type_builder(name).with_repetition(repetition).with_id(Some(id));
         let entries = |name, fields| {
             Parquet::group_type_builder(name)
@@ -101,9 +107,11 @@ impl Builder {
             }
             Type::Struct { fields } => {
                 node.children = fields.iter().map(|field| field.id).collect();
-                group.with_fields(self.fields(fields, (defined, levels.1))?).build()
+                node.inner = (defined, levels.1);
+                group.with_fields(self.fields(fields, node.inner)?).build()
             }
             Type::List { element_id, element, .. } => {
+                node.children = vec![*element_id];
                 let element = self.field((*element_id, "element"), element, Repetition::OPTIONAL, inner)?;
                 group
                     .with_logical_type(Some(LogicalType::List))
@@ -111,6 +119,7 @@ impl Builder {
                     .build()
             }
             Type::Map { key_id, key, value_id, value, .. } => {
+                node.children = vec![*key_id, *value_id];
                 let key = self.field((*key_id, "key"), key, Repetition::REQUIRED, inner)?;
                 let value = self.field((*value_id, "value"), value, Repetition::OPTIONAL, inner)?;
                 let entries = entries("key_value", vec![key, value])?;

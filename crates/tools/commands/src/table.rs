@@ -16,12 +16,12 @@ use serde_json::json;
 use tokio::time::{Instant, sleep};
 
 use super::common::{Common, Session};
-use super::ui::{Failure, Outcome};
+use super::ui::{Failure, Outcome, escape};
 use super::words::{count, parse_assignment, parse_span};
 
 const ENABLE_HELP: &str = "Examples:\n  ottla table enable orders\n  ottla table enable customers mode=upsert unwrap=debezium\n  \
      ottla table enable clicks 'partition.by=hour(_kafka_time)' --dry-run\n\n\
-     Settings: mode, name, value, key, partition.by, unwrap, commit.ms, from, invalid, snapshot.retention.ms, hold.ms";
+     Settings: mode, name, value, key, partition.by, types, unwrap, commit.ms, from, invalid, snapshot.retention.ms, hold.ms";
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// A flush is requested again after this many polls, in case the table has changed its owner.
 const POLLS_PER_FLUSH: usize = 20;
@@ -40,6 +40,8 @@ pub(crate) enum TableVerb {
     Connect(ConnectArgs),
     /// Commit the topic's records now, and wait for that
     Flush(WaitArgs),
+    /// Copy a table so that each field has one column, with its type from the setting `types`
+    Rewrite(WaitArgs),
     /// Stop writing a table, and keep it
     Disable(NameArgs),
     /// Continue a stopped table
@@ -113,6 +115,9 @@ pub(crate) fn run(verb: TableVerb) -> ExitCode {
         }
         TableVerb::Flush(args) => {
             args.name.common.clone().run("table flush", async |s| flush(s, &args).await)
+        }
+        TableVerb::Rewrite(args) => {
+            args.name.common.clone().run("table rewrite", async |s| rewrite(s, &args).await)
         }
         TableVerb::Disable(args) => args.common.run("table disable", async |s| disable(s, &args.table).await),
         TableVerb::Resume(args) => {
@@ -191,7 +196,8 @@ async fn catch_up(session: &Session, table: &str, wait: Duration) -> Result<(Tab
             report.offsets.len() >= ends.len()
                 && report.offsets.iter().zip(ends).all(|(offset, end)| offset >= end)
         };
-        let has_caught_up = target.as_ref().is_some_and(has) && report.state != "resuming";
+        let has_caught_up =
+            target.as_ref().is_some_and(has) && !["resuming", "rewriting"].contains(&&*report.state);
         if has_caught_up || Instant::now() >= deadline {
             return Ok((report, has_caught_up));
         } else if polls % POLLS_PER_FLUSH == 0 {
@@ -233,6 +239,30 @@ async fn resume(session: &Session, args: &ResumeArgs) -> Result<Outcome, Failure
         change(session, &report.name, Action::Resume { from: args.from.clone() }).await?;
     }
     flushed(session, report, args.table.wait, ("resumed", "resume")).await
+}
+
+async fn rewrite(session: &Session, args: &WaitArgs) -> Result<Outcome, Failure> {
+    let report = find(session, &args.name.table).await?;
+    let wording = ("rewrote", "rewrite");
+    if session.common.dry_run {
+        return Ok(done(session, &report, wording, ""));
+    }
+    change(session, &report.name, Action::Rewrite).await?;
+    let (report, has_ended) = catch_up(session, &report.name, args.wait).await?;
+    if !has_ended {
+        return Err(timed_out(&report, "been rewritten"));
+    }
+    let (left, others): (Vec<&str>, Vec<&str>) =
+        report.notes.iter().map(String::as_str).partition(|note| note.contains("`ottla table rewrite "));
+    if !left.is_empty() {
+        return Err(Failure::new(
+            "OPERATION_NOT_ATTEMPTED",
+            format!("table {}: {}", report.name, left.join("; ")),
+        ));
+    }
+    let mut outcome = done(session, &report, wording, &format!(": {} rows", count(report.rows)));
+    others.iter().for_each(|note| outcome.note(&escape(note)));
+    Ok(outcome)
 }
 
 async fn turn_off(session: &Session, report: &TableReport) -> Result<(), Failure> {

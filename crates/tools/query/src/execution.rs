@@ -9,6 +9,7 @@ mod rows;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU8, Ordering};
 
+use crate::expr::arrays::{self, UNNESTED};
 use crate::expr::{Budget, Expr, Input, Warning, WarningCounts, warnings};
 use crate::plan::{AggregateKind, Plan};
 use crate::value::number_in;
@@ -48,31 +49,50 @@ impl Execution {
         }
     }
 
-    /// Processes a record. Each partition's records must be pushed in order. Returns the record's row if the query is
-    /// streaming.
+    /// Processes a record. Each partition's records must be pushed in order. Returns the record's rows if the query is
+    /// streaming. Only `unnest` makes them more than one.
     ///
     /// # Errors
     /// The execution cannot continue.
-    pub fn push<'a>(&mut self, record: impl Into<Decoded<'a>>) -> Result<Option<Row>, ExecutionError> {
+    pub fn push<'a>(&mut self, record: impl Into<Decoded<'a>>) -> Result<Vec<Row>, ExecutionError> {
         let (plan, decoded) = (&*self.plan, record.into());
         let record = decoded.record;
         let input = Input::of_record(decoded, &plan.fields, Budget::new(record.size_bytes()));
         let is_deletion = plan.is_latest && record.value.is_none();
-        let values = evaluate(plan.condition.as_ref(), &plan.inputs, &input)?.filter(|_| !is_deletion);
-        values.iter().for_each(|values| check_inputs(plan, values, &input));
-        self.warning_counts.add(&input);
         let whole = plan.is_whole_records().then_some(record);
-        match (values, &plan.grouping) {
-            (_, _) if plan.is_latest && record.key.is_none() => self.keyless_records += 1,
-            (values, _) if plan.is_latest => {
-                let row = values.map(|values| Row::copy(&values, whole));
-                self.latest.set(record, row, &mut self.memory)?;
+        let mut streamed = Vec::new();
+        let mut add = || {
+            let values = evaluate(plan.condition.as_ref(), &plan.inputs, &input)?.filter(|_| !is_deletion);
+            values.iter().for_each(|values| check_inputs(plan, values, &input));
+            match (values, &plan.grouping) {
+                (_, _) if plan.is_latest && record.key.is_none() => self.keyless_records += 1,
+                (values, _) if plan.is_latest => {
+                    let row = values.map(|values| Row::copy(&values, whole));
+                    self.latest.set(record, row, &mut self.memory)?;
+                }
+                (Some(values), Some(grouping)) => self.groups.add(grouping, &values, &mut self.memory)?,
+                (Some(values), None) => {
+                    let row = self.rows.add(plan, &values, whole, &mut self.memory)?;
+                    streamed.extend(
+                        row.inspect(|row| _ = input.budget.create(row.cells.len() * size_of::<Value<'_>>())),
+                    );
+                }
+                (None, _) => {}
             }
-            (Some(values), Some(grouping)) => self.groups.add(grouping, &values, &mut self.memory)?,
-            (Some(values), None) => return self.rows.add(plan, &values, whole, &mut self.memory),
-            (None, _) => {}
+            Ok(())
+        };
+        match &plan.unnested {
+            None => add()?,
+            Some(array) => {
+                for element in arrays::elements(&array.evaluate(&input), &input).into_iter().flatten() {
+                    input.set_element(UNNESTED, element.into_owned());
+                    add()?;
+                }
+                check_budget(&input)?;
+            }
         }
-        Ok(None)
+        self.warning_counts.add(&input);
+        Ok(streamed)
     }
 
     /// Whether `limit` has been reached, so that further records cannot change the result.
@@ -183,9 +203,13 @@ fn evaluate<'a>(
         let charge = |value: &Value<'_>| _ = input.budget.create(value.bytes().len());
         exprs.iter().map(|expr| expr.evaluate(input)).inspect(charge).collect()
     });
+    check_budget(input).map(|()| values)
+}
+
+fn check_budget(input: &Input<'_>) -> Result<(), ExecutionError> {
     if input.budget.is_exhausted() {
         Err(ExecutionError::Value(Budget::EXHAUSTED.to_owned()))
     } else {
-        Ok(values)
+        Ok(())
     }
 }

@@ -4,6 +4,7 @@
 //! null, and is counted for a warning.
 
 mod arithmetic;
+pub(crate) mod arrays;
 mod budget;
 pub(crate) mod calendar;
 mod containers;
@@ -14,6 +15,7 @@ mod patterns;
 mod text;
 mod typed;
 pub(crate) mod warnings;
+mod zones;
 
 use std::cmp::Ordering;
 
@@ -25,6 +27,7 @@ pub(crate) use input::{Input, Part, Warning};
 pub(crate) use paths::{Path, Paths, Root, Step};
 pub(crate) use patterns::{Pattern, Patterns};
 pub(crate) use warnings::WarningCounts;
+pub(crate) use zones::Zone;
 
 use crate::Value;
 use crate::time::date_time_ns;
@@ -38,6 +41,8 @@ pub(crate) enum Expr {
     Field(usize),
     /// A key or an aggregate of a group, by its index in [`Input::columns`].
     Column(usize),
+    /// The current element of an array: that of `unnest` at level 0, and those of nested lambdas above.
+    Element(usize),
     Call(Op, Vec<Expr>),
 }
 
@@ -65,6 +70,18 @@ pub(crate) enum Op {
         has_operand: bool,
     },
     Coalesce,
+    /// A comparison with `any` or `all` elements of the second operand.
+    Quantified {
+        how: Comparison,
+        needs_all: bool,
+    },
+    /// The elements of an array for which a lambda is true. The number is the level of its [`Expr::Element`].
+    Filter(usize),
+    /// The results of a lambda for the elements of an array.
+    Transform(usize),
+    /// What a clock in the zone shows at a time.
+    ToLocal(Zone),
+    FromLocal(Zone),
     Arithmetic(Arithmetic),
     Path(Vec<Step>),
     Regex(Pattern),
@@ -153,6 +170,7 @@ impl Expr {
             Self::Part(part) => input.part(part),
             Self::Field(index) => input.field(*index),
             Self::Column(index) => input.columns.get(*index).map_or(Value::Null, Value::borrowed),
+            Self::Element(level) => input.element(*level),
             Self::Call(op, operands) => call(op, operands, input),
         };
         if matches!(value, Value::Float(number) if number.is_nan()) {
@@ -197,6 +215,21 @@ fn call<'a>(op: &'a Op, operands: &'a [Expr], input: &Input<'a>) -> Value<'a> {
         Op::Case { has_operand: true } => case(Some(&at(0)), operands.get(1..).unwrap_or_default(), input),
         Op::Case { has_operand: false } => case(None, operands, input),
         Op::Coalesce => { all }.find(|value| !value.is_null()).unwrap_or(Value::Null),
+        Op::Quantified { how, needs_all } => {
+            let value = at(0);
+            let compare = |element: Value<'_>| {
+                input.budget.read(value.bytes().len()).and_then(|()| how.of(&value, &element, input))
+            };
+            arrays::elements(&at(1), input)
+                .and_then(|elements| connect(!needs_all, elements.map(compare)))
+                .into()
+        }
+        Op::Filter(level) | Op::Transform(level) => arrays::map(&at(0), *level, input, |element| match op {
+            Op::Filter(_) => (at(1).to_bool() == Some(true)).then_some(element),
+            _ => Some(at(1).into_owned()),
+        }),
+        Op::ToLocal(zone) => zone.to_local(&at(0), input),
+        Op::FromLocal(zone) => zone.to_instant(&at(0), input),
         Op::Arithmetic(how) => {
             let arguments = [at(0), at(1)];
             how.doubt(&arguments[0], &arguments[1]).into_iter().for_each(|warning| input.warn(warning));

@@ -1,7 +1,7 @@
 //! A checked statement, in the form that an execution needs.
 //!
 //! ```text
-//! record ─condition─▶ inputs ─[latest of each key]─[groups ─having─▶ outputs]─▶ distinct, order, offset, limit
+//! record ─[unnest]─condition─▶ inputs ─[latest of each key]─[groups ─having─▶ outputs]─▶ distinct, order, offset, limit
 //! ```
 
 use std::cmp::Ordering;
@@ -14,6 +14,8 @@ pub(crate) struct Plan {
     pub(crate) topic: String,
     pub(crate) is_latest: bool,
     pub(crate) fields: Paths,
+    /// The array for each of whose elements a record counts once.
+    pub(crate) unnested: Option<Expr>,
     pub(crate) condition: Option<Expr>,
     /// The values computed for each record. With `grouping`, they are the aggregates' arguments followed by the
     /// keys. Otherwise they are the row.

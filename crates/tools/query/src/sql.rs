@@ -4,6 +4,7 @@
 //! text ─tokens─▶ sqlparser ─syntax─▶ its tree ─select, lower─▶ Plan
 //! ```
 
+mod from;
 mod lower;
 mod select;
 mod syntax;

@@ -8,21 +8,19 @@ use model::{Millis, calendar, clamp};
 pub(crate) const MILLISECOND_NS: i128 = 1_000_000;
 /// A smaller number that stands for a time could count days, seconds or milliseconds.
 pub(crate) const SECONDS_START: u64 = 1_000_000_000;
-const SECONDS_END: u64 = 10_000_000_000;
 /// From here on, a number that stands for a time is not milliseconds: those would be 30,000 years away.
 pub(crate) const MILLISECONDS_END: u64 = 1_000_000_000_000_000;
 /// The length of `2026-07-01T12:00:30.123456789+02:00`, with room for more digits.
 const DATE_TIME_BYTES_MAX: usize = 48;
 
-/// Returns the nanoseconds in the unit of a Unix time. For the years 2001 to 2286, seconds, milliseconds, microseconds and nanoseconds have
-/// 10, 13, 16 and 19 digits. Fewer digits are milliseconds, and a number in between has the next coarser unit.
+/// Returns the nanoseconds in the unit of a Unix time. A number that is not [recognized](units::unix_unit_ns) has the next coarser unit,
+/// but at most milliseconds.
 pub(crate) fn unix_unit_ns(count: u64) -> i64 {
-    match count {
-        SECONDS_START..SECONDS_END => 1_000_000_000,
+    units::unix_unit_ns(count).unwrap_or(match count {
         ..MILLISECONDS_END => 1_000_000,
         MILLISECONDS_END..1_000_000_000_000_000_000 => 1_000,
         _ => 1,
-    }
+    })
 }
 
 /// Parses `500ms`, `90s`, `5m`, `2h`, `7d`, `1w`, or a combination such as `1h30m`. A bare number is seconds.
@@ -85,6 +83,12 @@ pub(crate) fn date_time_ns(text: &str) -> Option<i128> {
         (None, None) => (time, 0),
     };
     Some(i128::from(day_ms) * MILLISECOND_NS + i128::from(clock_ns(time)? - offset_ns))
+}
+
+/// Returns whether text is an ISO 8601 date or time without `Z` or an offset.
+pub(crate) fn lacks_offset(text: &str) -> bool {
+    let time = text.split_once(['T', ' ']).map_or("", |(_, time)| time);
+    date_time_ns(text).is_some() && !time.contains(['Z', '+', '-'])
 }
 
 /// Parses `02`, `0200` or `02:00`.

@@ -10,9 +10,10 @@ use std::time::Duration;
 use bytes::Bytes;
 use client::schema_registry::RegistryError;
 use client::{Record, SchemaId, SchemaRegistry};
+use schema_formats::connect::{self, ConnectType};
 use schema_formats::framing::{self, Frame};
 use schema_formats::value::{JsonText, Typed, Visitor};
-use schema_formats::{Format, PayloadError, Schema};
+use schema_formats::{Format, PayloadError, Schema, parse_json};
 use serde_json::value::RawValue;
 use tokio::time::Instant;
 
@@ -59,6 +60,8 @@ struct Key {
 struct Known {
     /// `None` for JSON Schema, whose payloads are readable without it.
     schema: Option<Arc<Schema>>,
+    /// The types of a JSON Schema that Kafka Connect has written.
+    connect: Option<Arc<ConnectType>>,
     /// Whether the schema is registered under the subject of the topic's key or value.
     is_of_topic: bool,
 }
@@ -132,12 +135,12 @@ impl Decoder {
         };
         let is_in_header = header.is_some();
         let undecoded = |reason| Undecoded { id, is_in_header, reason, is_new };
-        let Known { schema, is_of_topic } = known.map_err(undecoded)?;
+        let Known { schema, connect, is_of_topic } = known.map_err(undecoded)?;
         // From 16,777,216 on, what Java's `LongSerializer` writes starts with a likely id, and often decodes.
         if self.mode == Mode::Detect && data.len() == size_of::<i64>() && !is_in_header && !is_of_topic {
             return Err(undecoded(Reason::Ambiguous));
         }
-        Ok(Some(Encoded { id, schema, header, data: data.clone(), mode: self.mode }))
+        Ok(Some(Encoded { id, schema, connect, header, data: data.clone(), mode: self.mode }))
     }
 
     /// Fetches a schema into the cache. Also returns whether the registry was asked.
@@ -170,11 +173,16 @@ impl Decoder {
         // A subject in a context is `:.context:name`, and topic names have no colon.
         let name = stored.subject.as_deref().and_then(|subject| subject.rsplit(':').next());
         let is_of_topic = subject.is_some() && name == subject.as_deref();
-        if stored.definition.kind == Format::Json.name() {
-            return Ok((Known { schema: None, is_of_topic }, 0));
+        let is_json = stored.definition.kind == Format::Json.name();
+        if is_json && !connect::may_name_logical_type(&stored.definition.text) {
+            return Ok((Known { schema: None, connect: None, is_of_topic }, 0));
         }
         let (schema, bytes) = load(&self.registry, stored.subject.as_deref(), &stored.definition).await?;
-        Ok((Known { schema: Some(Arc::new(schema)), is_of_topic }, bytes))
+        let connect = is_json
+            .then(|| schema.shape(&[]).ok())
+            .flatten()
+            .map(|shape| Arc::new(ConnectType::of_shape(&shape)));
+        Ok((Known { schema: (!is_json).then(|| Arc::new(schema)), connect, is_of_topic }, bytes))
     }
 }
 
@@ -191,6 +199,7 @@ fn is_outage(error: &RegistryError) -> bool {
 pub struct Encoded {
     pub id: SchemaId,
     schema: Option<Arc<Schema>>,
+    connect: Option<Arc<ConnectType>>,
     header: Option<Bytes>,
     data: Bytes,
     mode: Mode,
@@ -212,10 +221,10 @@ impl Encoded {
         self.schema.as_ref().map_or(Format::Json, |schema| schema.format())
     }
 
-    /// Returns the source of typed values, unless the payload is JSON.
+    /// Returns the source of typed values, unless the payload has only the types of JSON.
     #[must_use]
     pub fn typed(&self) -> Option<&dyn Typed> {
-        self.schema.as_ref().map(|_| self as &dyn Typed)
+        (self.schema.is_some() || self.connect.is_some()).then_some(self as &dyn Typed)
     }
 
     /// Returns the JSON text, and stops once that is longer than `bytes_max`. A JSON Schema payload is returned whole, as it
@@ -248,9 +257,11 @@ impl Encoded {
 
 impl Typed for Encoded {
     fn visit(&self, visitor: &mut dyn Visitor) -> Result<(), PayloadError> {
-        let schema =
-            self.schema.as_ref().ok_or_else(|| PayloadError("the payload is JSON text".to_owned()))?;
         let (message_path, payload) = self.split()?;
-        schema.visit(&message_path, payload, visitor)
+        match (&self.schema, &self.connect) {
+            (Some(schema), _) => schema.visit(&message_path, payload, visitor),
+            (None, Some(connect)) => connect.visit(&parse_json(payload)?, visitor).map_err(PayloadError),
+            (None, None) => Err(PayloadError("the payload is JSON text".to_owned())),
+        }
     }
 }

@@ -6,6 +6,7 @@
 //! record of `__consumer_offsets` or another internal topic ──InternalTopic──▶ JSON
 //! ```
 
+mod bare;
 mod cache;
 mod decoder;
 mod encoder;
@@ -14,6 +15,7 @@ mod json;
 mod load;
 mod part;
 
+pub use bare::{Bare, BareFormat};
 pub use decoder::{DecodedJson, Decoder, Encoded, Mode, Reason, Undecoded};
 pub use encoder::Encoder;
 pub use internal::InternalTopic;

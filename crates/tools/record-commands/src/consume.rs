@@ -160,7 +160,7 @@ async fn consume(session: &Session, args: &ConsumeArgs) -> Result<Outcome, Failu
     let selection = Arc::new(args.selection()?);
     let mut printer = Printer {
         format: args.format()?,
-        schemas: Schemas::new(session, &args.schemas)?,
+        schemas: Schemas::new(session, &args.schemas).await?,
         filter: args.filter.as_ref(),
         stdout: Stdout::new()?,
         left: args.count.unwrap_or(u64::MAX),

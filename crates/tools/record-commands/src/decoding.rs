@@ -1,16 +1,20 @@
 //! Decodes the keys and values that have a schema or belong to an internal topic, and reports those that cannot be decoded.
 
+mod formats;
+
 use std::collections::HashSet;
 
 use clap::Args;
 use client::schema_registry::RegistryError;
 use client::{Record, SchemaId, SchemaRegistry};
 use query::{Decoded, Filter};
-use record_codec::{Decoder, Encoded, InternalTopic, Mode, Part, Reason, Undecoded};
+use record_codec::{Bare, BareFormat, Decoder, Encoded, InternalTopic, Mode, Part, Reason, Undecoded};
+use schema_formats::value::Typed;
 
 use crate::common::Session;
 use crate::registry::{RegistryArgs, URL};
 use crate::ui::{Failure, escape, print_stderr};
+use formats::{FormatArg, parse_format};
 
 /// Amount of decoded text after which records are returned to the caller.
 const TEXT_BYTES: usize = 16 << 20;
@@ -18,11 +22,18 @@ const TEXT_BYTES: usize = 16 << 20;
 #[derive(Args, Debug, Default)]
 pub struct SchemaArgs {
     /// Do not decode records that have a schema, or those of internal topics
-    #[arg(long, conflicts_with_all = ["decode", "registry"])]
+    #[arg(long, conflicts_with_all = ["decode", "registry", "key_format", "value_format"])]
     raw: bool,
     /// Replace keys and values with their decoded JSON in every output format, as with a registry URL
     #[arg(long)]
     decode: bool,
+    /// Decode keys that have no schema id: short, int, long, float, double and uuid as Java writes them, or subject:NAME with that
+    /// subject's latest schema
+    #[arg(long, value_name = "FORMAT", value_parser = parse_format)]
+    key_format: Option<FormatArg>,
+    /// Decode values in the same way
+    #[arg(long, value_name = "FORMAT", value_parser = parse_format)]
+    value_format: Option<FormatArg>,
     #[command(flatten)]
     registry: RegistryArgs,
 }
@@ -38,17 +49,22 @@ pub struct Row {
     pub is_internal: bool,
     /// The key and the value with their schemas, if they were decoded. Indexed by [`Part`].
     pub encoded: [Option<Encoded>; 2],
+    /// The same for those that were decoded with a format.
+    pub(crate) bare: [Option<Bare>; 2],
 }
 
 impl From<Record> for Row {
     fn from(record: Record) -> Self {
-        Self { record, stored: None, is_internal: false, encoded: [None, None] }
+        Self { record, stored: None, is_internal: false, encoded: [None, None], bare: [None, None] }
     }
 }
 
 impl<'a> From<&'a Row> for Decoded<'a> {
     fn from(row: &'a Row) -> Self {
-        let [key, value] = row.encoded.each_ref().map(|encoded| encoded.as_ref()?.typed());
+        let [key, value] = Part::ALL.map(|part| match &row.bare[part as usize] {
+            Some(bare) => Some(bare as &dyn Typed),
+            None => row.encoded[part as usize].as_ref()?.typed(),
+        });
         Self { record: &row.record, key, value }
     }
 }
@@ -56,6 +72,8 @@ impl<'a> From<&'a Row> for Decoded<'a> {
 #[derive(Debug)]
 pub struct Schemas {
     decoder: Option<Decoder>,
+    /// By [`Part`].
+    formats: [Option<BareFormat>; 2],
     mode: Mode,
     /// The error in the registry's settings, kept until a record needs them.
     invalid_settings: Option<String>,
@@ -68,12 +86,18 @@ pub struct Schemas {
 }
 
 impl Schemas {
-    pub fn new(session: &Session, args: &SchemaArgs) -> Result<Self, Failure> {
+    pub async fn new(session: &Session, args: &SchemaArgs) -> Result<Self, Failure> {
         let properties = args.registry.properties(session)?;
         let url = properties.get(URL);
         let mode = if args.decode || url.is_some() { Mode::Expect } else { Mode::Detect };
         let is_off =
             args.raw || (!args.decode && url.is_some_and(|url| url.trim_matches([' ', ',']).is_empty()));
+        let mut formats = [None, None];
+        for (format, arg) in formats.iter_mut().zip([&args.key_format, &args.value_format]) {
+            if let Some(arg) = arg {
+                *format = Box::pin(arg.resolve(session, &args.registry)).await?;
+            }
+        }
         let (registry, invalid_settings) = match SchemaRegistry::new(&properties, &session.cluster) {
             _ if is_off => (None, None),
             Ok(registry) => (Some(registry), None),
@@ -83,6 +107,7 @@ impl Schemas {
         let decoder = registry.map(|registry| Decoder::new(registry, mode));
         Ok(Self {
             decoder,
+            formats,
             mode,
             invalid_settings,
             reported: HashSet::new(),
@@ -100,8 +125,13 @@ impl Schemas {
             if let Some(topic) = InternalTopic::from_name(&row.record.topic).filter(|_| !self.is_raw) {
                 text_bytes += self.decode_internal(&mut row, topic).unwrap_or(0);
             } else {
+                // First, so that they are decoded in `stored` too.
+                text_bytes +=
+                    Part::ALL.map(|part| self.decode_bare(&mut row, part).unwrap_or(0)).iter().sum::<usize>();
                 for part in Part::ALL {
-                    text_bytes += self.decode_part(&mut row, part).await.unwrap_or(0);
+                    if self.formats[part as usize].is_none() {
+                        text_bytes += self.decode_part(&mut row, part).await.unwrap_or(0);
+                    }
                 }
             }
             rows.push(row);
@@ -128,6 +158,29 @@ impl Schemas {
         let stored = std::mem::replace(&mut row.record, decoded);
         (row.stored, row.is_internal) = ((!self.replaces_internal).then(|| Box::new(stored)), true);
         Some(row.record.size_bytes())
+    }
+
+    /// Returns the size of the decoded text.
+    fn decode_bare(&mut self, row: &mut Row, part: Part) -> Option<usize> {
+        let record = &mut row.record;
+        let bare = Bare { format: self.formats[part as usize].clone()?, data: part.of(record)?.clone() };
+        let text = match bare.decode() {
+            Ok(text) => text,
+            Err(reason) => {
+                if self.reported.insert(part.header()) {
+                    let at = format!("{}-{}@{}", record.topic, record.partition, record.offset);
+                    self.warn(&format!(
+                        "the {} of {at} is left undecoded, as is any that does not have its format: {reason}",
+                        part.name()
+                    ));
+                }
+                return None;
+            }
+        };
+        row.bare[part as usize] = Some(bare);
+        let size = text.len();
+        *(if part == Part::Key { &mut record.key } else { &mut record.value }) = Some(text.into());
+        Some(size)
     }
 
     /// Returns the size of the decoded text.

@@ -35,7 +35,8 @@ Clauses: select [distinct], from TOPIC or latest(TOPIC), where, group by, having
 Columns: the fields of a JSON value or of a value with a schema, such as customer.city and items[0].id, and
   _key, _value, _headers.NAME, _partition, _offset and _time. Strings take single quotes.
 
-Aggregates: count, sum, avg, min, max. Times: now(), interval '1 hour', date_trunc, time_bucket, extract.
+Aggregates: count, sum, avg, min, max, median, quantile_cont, arg_max. Arrays: unnest, list_filter, any.
+  Times: now(), interval '1 hour', date_trunc, time_bucket, extract, at time zone.
   Conditions on _partition, _offset and the earliest _time limit what is read."#;
 
 #[derive(Args, Debug)]
@@ -81,7 +82,7 @@ pub fn run(args: &SqlArgs) -> ExitCode {
 
 async fn sql(session: &Session, args: &SqlArgs, text: &str) -> Result<Outcome, Failure> {
     let query = Query::parse(text, now_ms()).map_err(Failure::usage)?;
-    let mut schemas = Schemas::new(session, &args.schemas)?;
+    let mut schemas = Schemas::new(session, &args.schemas).await?;
     let scanning =
         ScanOptions { bounds: query.bounds(), follow: args.follow, committed_only: args.committed };
     let mut scan = Scan::open(Arc::clone(&session.cluster), query.topic(), scanning).await?;

@@ -9,7 +9,7 @@ metrics! {
     TABLE_STATE = Gauge "ottla_table_state" ["table", "state"];
     /// Time since the table last had all committed records of its topic. It grows to `ottla.table.commit.ms` between commits.
     TABLE_LAG = Gauge "ottla_table_lag_seconds" ["table"];
-    /// The part of the lag that exceeds `ottla.table.commit.ms`. 0 while the table is backfilling, waiting or read-only.
+    /// The part of the lag that exceeds `ottla.table.commit.ms`. 0 while the table is backfilling, rewriting, waiting or read-only.
     TABLE_OVERDUE = Gauge "ottla_table_overdue_seconds" ["table"];
     /// Rows in the table.
     TABLE_ROWS = Gauge "ottla_table_rows" ["table"];

@@ -191,6 +191,9 @@ config_keys! {
     /// With debezium, the row is the field `after` of a change event, and a delete event counts as a tombstone.
     OTTLA_TABLE_UNWRAP = "ottla.table.unwrap",
         string().default("none").one_of(&["none", "debezium"]).per_entity().low().internal();
+    /// The types of chosen fields, such as `amount:decimal(12,2), created:timestamp(s), items:map`. Other fields have the type of their
+    /// schema or their values.
+    OTTLA_TABLE_TYPES = "ottla.table.types", string().default("").per_entity().low().internal();
     /// Interval between the table's commits. An idle topic makes none.
     OTTLA_TABLE_COMMIT_MS = "ottla.table.commit.ms", long().default("60000").at_least(100).per_entity().medium().internal();
     /// Where a new table starts in the topic: earliest or latest.

@@ -5,6 +5,7 @@ use super::layout::value_type;
 use super::types::{Field, Graph, Kind, Type};
 use super::unions;
 use super::validate::validate;
+use crate::connect::Logical;
 use crate::layout::ValueType;
 use crate::value::{Decimal, Event, Halt, Scalar, Visitor, Walked, emit, outcome};
 
@@ -39,7 +40,12 @@ impl<'a> Decoder<'a> {
             _ => &graph[at],
         };
         match &of.kind {
-            Kind::Record(record) => self.record(&record.fields.list),
+            Kind::Record(record) => {
+                if of.connect == Some(Logical::VariableDecimal) {
+                    self.variable_decimal(&record.fields.list)?;
+                }
+                self.record(&record.fields.list)
+            }
             Kind::Array(items) => self.blocks(*items, false),
             Kind::Map(values) => self.blocks(*values, true),
             _ => self.scalar(of),
@@ -69,6 +75,19 @@ impl<'a> Decoder<'a> {
     fn scalar(&mut self, of: &'a Type) -> Walked {
         let scalar = read_scalar(&mut self.input, of)?;
         self.mark(&Event::Scalar(scalar))
+    }
+
+    /// Marks the number that the next record stands for, if it has the fields that Debezium gives it.
+    fn variable_decimal(&mut self, fields: &[Field]) -> Walked {
+        let [scale, value] = fields else { return Ok(()) };
+        let (Kind::Int, Kind::Bytes) = (&self.graph[scale.of].kind, &self.graph[value.of].kind) else {
+            return Ok(());
+        };
+        let mut ahead = self.input.clone();
+        let scale = usize::try_from(ahead.long()?).ok();
+        let unscaled = ahead.prefixed()?;
+        let number = scale.and_then(|scale| Decimal::new(unscaled, scale));
+        number.map_or(Ok(()), |number| self.mark(&Event::Meaning(Scalar::Decimal(number))))
     }
 
     fn record(&mut self, fields: &[Field]) -> Walked {
@@ -128,6 +147,7 @@ fn read_scalar<'a>(input: &mut Cursor<'a>, of: &'a Type) -> Result<Scalar<'a>, M
             (ValueType::Date, days) => Scalar::Date(days as i32),
             (ValueType::TimeOfDay { unit_ns }, count) => Scalar::TimeOfDay { count, unit_ns },
             (ValueType::Timestamp { unit_ns }, count) => Scalar::Timestamp { count: count.into(), unit_ns },
+            (_, count) if let Some(time) = of.connect.and_then(|logical| logical.of_integer(count)) => time,
             (_, number) if matches!(of.kind, Kind::Int) => Scalar::Int(number),
             (_, number) => Scalar::Long(number.into()),
         },

@@ -137,7 +137,13 @@ impl Parser {
             },
         };
         let attributes = members::attributes(json, &TYPE_KEYWORDS);
-        Ok(self.push(Type { kind, named: None, logical: members::logical(json), attributes }))
+        Ok(self.push(Type {
+            kind,
+            named: None,
+            logical: members::logical(json),
+            connect: members::connect_type(json),
+            attributes,
+        }))
     }
 
     fn definition(&mut self, json: &Json, keyword: &str, namespace: &Arc<str>) -> Result<usize, String> {
@@ -162,8 +168,13 @@ impl Parser {
                 Kind::Record(Box::new(Record { fields, is_error: keyword == "error" }))
             }
         };
-        self.graph.types[at] =
-            Type { kind, named: Some(Box::new(named)), logical: members::logical(json), attributes };
+        self.graph.types[at] = Type {
+            kind,
+            named: Some(Box::new(named)),
+            logical: members::logical(json),
+            connect: members::connect_type(json),
+            attributes,
+        };
         Ok(at)
     }
 

@@ -6,6 +6,14 @@ use crate::layout::ValueType;
 use crate::shape::{Expansion, Member, Shape};
 
 pub(super) fn shape(graph: &Graph, at: usize, expansion: &mut Expansion) -> Shape {
+    let encoded = encoded_shape(graph, at, expansion);
+    match graph[at].connect {
+        Some(logical) => logical.annotate(encoded),
+        None => encoded,
+    }
+}
+
+fn encoded_shape(graph: &Graph, at: usize, expansion: &mut Expansion) -> Shape {
     match &graph[at].kind {
         Kind::Record(record) => expansion.nested(at, record.fields.list.len(), |expansion| {
             let member = |field: &Field| Member {

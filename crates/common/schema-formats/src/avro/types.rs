@@ -5,6 +5,7 @@ use std::ops::Index;
 use std::sync::OnceLock;
 
 use super::name::Name;
+use crate::connect;
 use crate::json::Json;
 
 /// Maximum nesting of records, arrays and maps in a value. It bounds the stack, because a schema can be recursive.
@@ -50,6 +51,8 @@ pub(super) struct Type {
     pub(super) named: Option<Box<Named>>,
     /// Read from `attributes`, which still contain it.
     pub(super) logical: Option<Box<Logical>>,
+    /// The type that the attribute `connect.name` names. It counts only without a `logicalType`.
+    pub(super) connect: Option<connect::Logical>,
     pub(super) attributes: Attributes,
 }
 
@@ -124,7 +127,7 @@ pub(super) struct FieldDefault {
 
 impl Type {
     pub(super) fn plain(kind: Kind) -> Self {
-        Self { kind, named: None, logical: None, attributes: Vec::new() }
+        Self { kind, named: None, logical: None, connect: None, attributes: Vec::new() }
     }
 
     /// Returns the full name, or the keyword of a type that has none. It is unique within a union.

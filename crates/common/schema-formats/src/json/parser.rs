@@ -28,7 +28,7 @@ impl Json {
     /// # Errors
     /// The text is not JSON, or is nested deeper than [`DEPTH_MAX`].
     pub fn parse(text: &str) -> Result<Self, SyntaxError> {
-        Parser { text, position: 0, comments: false, depth_max: DEPTH_MAX }.document()
+        Parser { text, position: 0, extension: Extension::None, depth_max: DEPTH_MAX }.document()
     }
 
     /// Parses like [`Json::parse`], but skips `//` and `/* */` comments, as Java's Avro parser does.
@@ -36,20 +36,32 @@ impl Json {
     /// # Errors
     /// See [`Json::parse`].
     pub fn parse_with_comments(text: &str) -> Result<Self, SyntaxError> {
-        Parser { text, position: 0, comments: true, depth_max: DEPTH_MAX }.document()
+        Parser { text, position: 0, extension: Extension::Comments, depth_max: DEPTH_MAX }.document()
+    }
+
+    pub(crate) fn parse_with_nan(text: &str) -> Result<Self, SyntaxError> {
+        Parser { text, position: 0, extension: Extension::NonFinite, depth_max: DEPTH_MAX }.document()
     }
 
     /// Parses the JSON form of a payload, which can be deeper than a schema.
     pub(crate) fn parse_payload(text: &str) -> Result<Self, SyntaxError> {
-        Parser { text, position: 0, comments: false, depth_max: PAYLOAD_DEPTH_MAX }.document()
+        Parser { text, position: 0, extension: Extension::None, depth_max: PAYLOAD_DEPTH_MAX }.document()
     }
+}
+
+/// Syntax beyond the standard.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Extension {
+    None,
+    Comments,
+    NonFinite,
 }
 
 struct Parser<'a> {
     text: &'a str,
     /// Byte offset, always at a character boundary.
     position: usize,
-    comments: bool,
+    extension: Extension,
     depth_max: usize,
 }
 
@@ -69,6 +81,9 @@ impl<'a> Parser<'a> {
             Some(b'{') => self.object(depth + 1),
             Some(b'[') => self.array(depth + 1),
             Some(b'"') => self.string().map(Json::String),
+            Some(b'N' | b'I' | b'-') if let Some(word) = self.non_finite() => {
+                Ok(Json::Number(word.to_owned()))
+            }
             Some(b'-' | b'0'..=b'9') => self.number(),
             _ if self.eat("true") => Ok(Json::Bool(true)),
             _ if self.eat("false") => Ok(Json::Bool(false)),
@@ -123,6 +138,11 @@ impl<'a> Parser<'a> {
             self.digits()?;
         }
         Ok(Json::Number(self.text[start..self.position].to_owned()))
+    }
+
+    fn non_finite(&mut self) -> Option<&'static str> {
+        (self.extension == Extension::NonFinite).then_some(())?;
+        ["NaN", "Infinity", "-Infinity"].into_iter().find(|word| self.eat(word))
     }
 
     fn digits(&mut self) -> Result<(), SyntaxError> {
@@ -184,9 +204,9 @@ impl<'a> Parser<'a> {
     fn skip_whitespace(&mut self) {
         loop {
             self.take_while(|byte| matches!(byte, b' ' | b'\t' | b'\n' | b'\r'));
-            if self.comments && self.eat("//") {
+            if self.extension == Extension::Comments && self.eat("//") {
                 self.take_while(|byte| byte != b'\n' && byte != b'\r');
-            } else if self.comments && self.eat("/*") {
+            } else if self.extension == Extension::Comments && self.eat("/*") {
                 self.position = self.rest().find("*/").map_or(self.text.len(), |end| self.position + end + 2);
             } else {
                 return;

@@ -54,6 +54,8 @@ pub(super) struct Node {
     pub(super) resource: ResourceId,
     pub(super) is_false: bool,
     pub(super) has_default: bool,
+    /// The type of Kafka Connect that its title names.
+    pub(super) connect: Option<crate::connect::Logical>,
     pub(super) types: Vec<Type>,
     /// The types that the keywords suggest. The compatibility check uses them if there is no `type`.
     pub(super) implied_types: Vec<Type>,

@@ -72,7 +72,8 @@ impl<'a> Loader<'a> {
     fn read_annotation(&mut self, at: Subschema<'a>, member: Member<'a>) {
         match member.0 {
             "default" => self.node(at).has_default = true,
-            "title" | "description" | "$schema" | "$id" => _ = self.text(at, member),
+            "title" => self.node(at).connect = self.text(at, member).and_then(crate::connect::Logical::named),
+            "description" | "$schema" | "$id" => _ = self.text(at, member),
             // Unused definitions are loaded only to check them.
             "definitions" | "$defs" if at.is_checked => drop(self.named_schemas(at, member)),
             _ => {}

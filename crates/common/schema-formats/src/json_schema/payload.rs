@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use crate::error::PayloadError;
-use crate::json::Json;
+use crate::json::{Json, SyntaxError};
 use crate::value::{Event, Scalar, Visitor, Walked, emit, outcome};
 
 /// Maximum estimated memory of a parsed payload, apart from its strings.
@@ -22,9 +22,21 @@ pub(super) fn parse(payload: &[u8]) -> Result<Value, PayloadError> {
 /// # Errors
 /// The text is not JSON, or has too many values.
 pub fn parse_json(payload: &[u8]) -> Result<Json, PayloadError> {
+    parse_with(payload, Json::parse)
+}
+
+/// Like [`parse_json`], but also takes `NaN`, `Infinity` and `-Infinity` for numbers, because Python writes them.
+///
+/// # Errors
+/// See [`parse_json`].
+pub fn parse_json_with_nan(payload: &[u8]) -> Result<Json, PayloadError> {
+    parse_with(payload, Json::parse_with_nan)
+}
+
+fn parse_with(payload: &[u8], parse: fn(&str) -> Result<Json, SyntaxError>) -> Result<Json, PayloadError> {
     check_size(payload)?;
     let text = str::from_utf8(payload).map_err(|error| PayloadError(format!("not valid JSON: {error}")))?;
-    Json::parse(text).map_err(|error| PayloadError(format!("not valid JSON: {error}")))
+    parse(text).map_err(|error| PayloadError(format!("not valid JSON: {error}")))
 }
 
 /// Returns the payload on one line, with its order of members and its digits.

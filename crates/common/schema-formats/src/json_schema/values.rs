@@ -60,7 +60,13 @@ pub(super) fn shape(graph: &Graph, ids: &[NodeId], expansion: &mut Expansion) ->
     let mut branches: Vec<Member> =
         branches.into_iter().filter_map(|(name, shape)| Some(Member::new(name, shape?))).collect();
     match branches.len() {
-        0 | 1 => branches.pop().map_or(Shape::Json, |only| only.shape),
+        0 | 1 => {
+            let encoded = branches.pop().map_or(Shape::Json, |only| only.shape);
+            match nodes.iter().find_map(|node| node.connect) {
+                Some(logical) => logical.annotate(encoded),
+                None => encoded,
+            }
+        }
         _ => Shape::Union(branches),
     }
 }

@@ -113,6 +113,17 @@ impl Digits {
     }
 }
 
+/// Returns a number such as `-0.5` or `1E+3` times 10^`scale`, unless that has a fraction.
+#[must_use]
+pub fn unscaled(number: &str, scale: usize) -> Option<i128> {
+    let (mantissa, exponent) = number.split_once(['e', 'E']).unwrap_or((number, "0"));
+    let (whole, fraction) = mantissa.split_once('.').unwrap_or((mantissa, ""));
+    (whole.ends_with(|digit: char| digit.is_ascii_digit())).then_some(())?;
+    let fraction = fraction.trim_end_matches('0');
+    let shift = i128::from(exponent.parse::<i32>().ok()?) + scale as i128 - fraction.len() as i128;
+    [whole, fraction].concat().parse::<i128>().ok()?.checked_mul(10_i128.checked_pow(shift.try_into().ok()?)?)
+}
+
 fn negate(bytes: &mut [u8]) {
     let mut carry = true;
     for byte in bytes.iter_mut().rev() {
@@ -135,6 +146,12 @@ mod tests {
             let bits = 129 - if number < 0 { number.leading_ones() } else { number.leading_zeros() };
             assert_eq!(bytes, number.to_be_bytes()[16 - bits.div_ceil(8) as usize..], "{text}");
         }
+    }
+
+    #[test]
+    fn a_numeric_decimal_is_scaled_exactly_or_refused() {
+        let scaled = ["-0.5", "12.300", "1E+3", "1.234", "1e40"].map(|number| unscaled(number, 2));
+        assert_eq!(scaled, [Some(-50), Some(1_230), Some(100_000), None, None]);
     }
 
     #[test]

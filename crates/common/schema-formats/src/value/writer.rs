@@ -175,7 +175,7 @@ impl Visitor for JsonWriter {
                 self.string(name);
                 self.json.text.push(':');
             }
-            Event::Branch { is_ambiguous: false, .. } => {}
+            Event::Branch { is_ambiguous: false, .. } | Event::Meaning(_) => {}
             Event::UnknownFields => self.json.has_unknown_fields = true,
         }
         if self.json.text.len() > self.bytes_max { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }

@@ -52,6 +52,21 @@ pub struct TableState {
     /// The metadata offset at which an operator last resumed it. That confirms the table on the brokers that were restored before.
     pub resumed_at: i64,
     pub is_dropping: bool,
+    /// An operator has asked for a rewrite.
+    pub is_rewrite_requested: bool,
+    /// The value of `ottla.table.types` with which its columns were last checked, and the flaws that they had.
+    pub checked_types: Option<String>,
+    pub column_flaws: Vec<ColumnFlaw>,
+}
+
+/// A field that does not have one column of the right type.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct ColumnFlaw {
+    /// With the remedy.
+    pub description: String,
+    /// A query of the column may give a wrong result.
+    pub is_misleading: bool,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -252,7 +252,7 @@ async fn copy(
     let (mut read, mut bytes) = (0, 0);
     let mut outages = OutageLog::default();
     let mut selection = match &args.filter {
-        Some(filter) => Some((filter, Schemas::new(session, &SchemaArgs::default())?)),
+        Some(filter) => Some((filter, Schemas::new(session, &SchemaArgs::default()).await?)),
         None => None,
     };
     while !reader.is_done() && tally.failure.is_none() {

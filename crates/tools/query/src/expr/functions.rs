@@ -3,7 +3,7 @@
 use std::cmp::Ordering;
 use std::ops::Range;
 
-use super::{Budget, calendar, containers, patterns, text};
+use super::{Budget, arrays, calendar, containers, patterns, text};
 use crate::time::MILLISECOND_NS;
 use crate::value::from_json;
 use crate::value::{Fixed, Number, hex};
@@ -136,6 +136,9 @@ pub(crate) static NAMED: &[Function] = &[
     }),
     function(&["json_array_length", "array_length"], (1, 1), |args, _| array_length(&args[0])),
     function(&["contains", "list_contains", "array_contains"], (2, 2), contains),
+    function(&["list_sum"], (1, 1), |args, budget| arrays::sum(&args[0], budget)),
+    function(&["list_min"], (1, 1), |args, budget| arrays::extreme(&args[0], budget, Ordering::Less)),
+    function(&["list_max"], (1, 1), |args, budget| arrays::extreme(&args[0], budget, Ordering::Greater)),
     of_times(&["strftime"], (2, 0..1), |args, budget| {
         let format = args[1].to_text()?;
         budget.check_room(3 * format.len())?;
@@ -185,6 +188,9 @@ pub(crate) static BEFORE_INTERVAL: Function = function(&["before_interval"], (1,
         other_unit.map_or_else(|| args[0].clone().into_owned(), |number| Value::time_ns(number.to_unix_ns())),
     )
 });
+/// Shows a local time without the `Z` that would make it UTC.
+pub(crate) static LOCAL: Function =
+    function(&["local"], (1, 1), |args, _| Some(Value::text(args[0].to_text()?.trim_end_matches('Z'))));
 pub(crate) static BUCKET: Function =
     of_times(&["bucket"], (2, 0..1), |args, _| shift(args, calendar::bucket));
 pub(crate) static MONTH_BUCKET: Function =
@@ -203,7 +209,7 @@ impl Function {
     }
 
     pub(crate) fn returns_time(&self) -> bool {
-        [&TO_TIME, &BUCKET, &MONTH_BUCKET, &ADD_MONTHS].contains(&self)
+        [&TO_TIME, &LOCAL, &BUCKET, &MONTH_BUCKET, &ADD_MONTHS].contains(&self)
             || matches!(self.names, ["date" | "to_timestamp"])
     }
 }

@@ -1,7 +1,7 @@
 //! The record that an expression is evaluated for.
 
 use std::borrow::Cow;
-use std::cell::{Cell, OnceCell};
+use std::cell::{Cell, OnceCell, RefCell};
 
 use client::Record;
 use schema_formats::value::Typed;
@@ -79,6 +79,7 @@ pub(crate) enum Warning {
     NumbersAsText,
     AmbiguousUnit,
     Truncated,
+    NoOffset,
 }
 
 pub(crate) struct Input<'a> {
@@ -88,6 +89,8 @@ pub(crate) struct Input<'a> {
     fields: [OnceCell<Fields<'a>>; 2],
     /// The aggregates of a group, followed by its keys.
     pub(super) columns: &'a [Value<'a>],
+    /// The values of [`Expr::Element`](super::Expr::Element).
+    elements: RefCell<Vec<Value<'static>>>,
     pub(crate) budget: Budget,
     warnings: Cell<u8>,
 }
@@ -106,6 +109,7 @@ impl<'a> Input<'a> {
             paths: &[],
             fields: Default::default(),
             columns,
+            elements: RefCell::default(),
             budget,
             warnings: Cell::new(0),
         }
@@ -113,6 +117,16 @@ impl<'a> Input<'a> {
 
     pub(super) fn record(&self) -> Option<&'a Record> {
         self.decoded.map(|decoded| decoded.record)
+    }
+
+    pub(crate) fn set_element(&self, level: usize, value: Value<'static>) {
+        let mut elements = self.elements.borrow_mut();
+        elements.resize(level, Value::Null);
+        elements.push(value);
+    }
+
+    pub(super) fn element(&self, level: usize) -> Value<'static> {
+        self.elements.borrow().get(level).cloned().unwrap_or(Value::Null)
     }
 
     pub(crate) fn warn(&self, warning: Warning) {
@@ -162,6 +176,7 @@ impl<'a> Input<'a> {
                 found[index] = paths::follow(whole.clone(), &path.steps, &self.budget);
             });
         }
+        typed::apply_envelope(text, self.paths, root, &mut found, &self.budget);
         Some(found)
     }
 

@@ -2,13 +2,17 @@
 
 use std::ops::ControlFlow;
 
-use schema_formats::Format;
+use schema_formats::connect::{self, ConnectType};
+use schema_formats::json::Json;
 use schema_formats::value::{Event, JsonWriter, Scalar, Typed, Visitor};
+use schema_formats::{Format, PayloadError, parse_json};
 
 use super::Budget;
 use super::paths::{Path, Root, Step};
 use crate::Value;
 use crate::value::{Fixed, Number};
+
+const PAYLOAD: &str = "payload";
 
 /// Sets `found` for the paths below `root` that the payload has, in one pass. Returns false if it cannot be read.
 pub(super) fn select(
@@ -23,6 +27,40 @@ pub(super) fn select(
     let mut selector =
         Selector { found, budget, next, has_begun: false, open: Vec::new(), copies: Vec::new() };
     payload.visit(&mut selector).is_ok()
+}
+
+/// Gives the dates, times and decimals in `found` their types, if the JSON text is an envelope of Kafka Connect that declares them.
+pub(super) fn apply_envelope(
+    text: &str,
+    paths: &[Path],
+    root: Root,
+    found: &mut [Option<Value<'_>>],
+    budget: &Budget,
+) -> Option<()> {
+    let is_wanted = paths.iter().any(|path| path.root == root && path.steps[0].is_field(PAYLOAD));
+    (is_wanted && connect::may_name_logical_type(text)).then_some(())?;
+    budget.create(text.len())?;
+    let (schema, payload) = connect::open_envelope(parse_json(text.as_bytes()).ok()?).ok()?;
+    let mut typed = vec![None; found.len()];
+    select(&Envelope(ConnectType::of(&schema), payload), paths, root, &mut typed, budget).then_some(())?;
+    for (found, typed) in found.iter_mut().zip(typed) {
+        if matches!(typed, Some(Value::Date(_) | Value::Time(..) | Value::Decimal(_))) {
+            *found = typed;
+        }
+    }
+    Some(())
+}
+
+/// An envelope without its schema.
+struct Envelope(ConnectType, Json);
+
+impl Typed for Envelope {
+    fn visit(&self, visitor: &mut dyn Visitor) -> Result<(), PayloadError> {
+        _ = [Event::StartObject, Event::Key(PAYLOAD)].into_iter().try_for_each(|event| visitor.visit(event));
+        self.0.visit(&self.1, visitor).map_err(PayloadError)?;
+        _ = visitor.visit(Event::EndObject);
+        Ok(())
+    }
 }
 
 /// Returns the value of a payload that is neither an object nor an array.
@@ -129,6 +167,12 @@ impl Visitor for Selector<'_, '_> {
             }
             Event::Scalar(scalar) => {
                 for (path, _) in self.begin().into_iter().filter(|(_, steps)| steps.is_empty()) {
+                    self.found[path] = Some(value_of(scalar));
+                }
+            }
+            Event::Meaning(scalar) => {
+                (self.next, self.has_begun) = (self.begin(), true);
+                for (path, _) in self.next.extract_if(.., |(_, steps)| steps.is_empty()) {
                     self.found[path] = Some(value_of(scalar));
                 }
             }

@@ -10,7 +10,7 @@ use model::clamp;
 use super::{Input, Path, Paths};
 
 /// The text of each [`Warning`](super::Warning), before and after the number of records.
-const TEXTS: [(&str, &str); 7] = [
+const TEXTS: [(&str, &str); 8] = [
     ("the fields of", "were read as null, because the data is not JSON and was not decoded"),
     ("NaN in", "was read as null"),
     ("values in", "could not be compared, because their types differ"),
@@ -24,6 +24,7 @@ const TEXTS: [(&str, &str); 7] = [
         "a division in",
         "dropped a fraction, because / of whole numbers and % are whole: write a * 1.0 / b to keep it",
     ),
+    ("times in", "have no UTC offset, so `at time zone` has read them as UTC"),
 ];
 
 /// The warnings on all records of a search, which may read several partitions at once.

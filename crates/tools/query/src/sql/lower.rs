@@ -1,7 +1,9 @@
 //! Turns the parser's expressions into ours, and computes those that are constant.
 
+mod arrays;
 mod calls;
 mod paths;
+mod zones;
 
 use sqlparser::ast::{self, BinaryOperator as Binary, UnaryOperator as Unary};
 
@@ -57,6 +59,12 @@ pub(super) struct Lowering<'a> {
     pub(super) aggregates: Vec<(Aggregate, Expr)>,
     /// Number of the parser's nodes visited.
     pub(super) nodes: usize,
+    /// The array whose elements are the rows.
+    pub(super) unnested: Option<Expr>,
+    /// The names of the elements of the enclosing lambdas, from the outermost.
+    parameters: Vec<&'a str>,
+    /// The names that `from` gives to the result of `unnest`, and to its element.
+    pub(super) unnest_names: Option<(&'a str, &'a str)>,
     aliases: Vec<Alias<'a>>,
     patterns: Patterns,
     pattern_bytes: usize,
@@ -180,7 +188,9 @@ impl<'a> Lowering<'a> {
             E::Array(_) => return Err(unsupported("an array literal")),
             E::JsonAccess { .. } => return Err(unsupported("a path with a colon")),
             E::Subquery(_) | E::Exists { .. } | E::In { .. } => return Err(unsupported("a subquery")),
-            E::AnyOp { .. } | E::AllOp { .. } => return Err(unsupported("a comparison with any or all")),
+            E::AnyOp { .. } | E::AllOp { .. } => (self.quantified(expr, scope), false),
+            E::AtTimeZone { timestamp, time_zone } => (self.at_time_zone(timestamp, time_zone, scope), false),
+            E::Lambda(_) => return Err("the operator -> is not supported: write a.b or a['b']".to_owned()),
             _ => return Err(unsupported("this kind of expression")),
         };
         if is_negated { self.call(Op::Not, vec![lowered?]) } else { lowered }
@@ -226,6 +236,7 @@ impl<'a> Lowering<'a> {
         match expr {
             Expr::Part(Part::Time) | Expr::Literal(Value::Time(..)) => true,
             Expr::Call(Op::Function(function), _) => function.returns_time(),
+            Expr::Call(Op::FromLocal(_), _) => true,
             Expr::Column(index) => {
                 let (aggregate, argument) = &self.aggregates[*index];
                 matches!(aggregate.kind, AggregateKind::Min | AggregateKind::Max) && self.is_time(argument)
@@ -284,12 +295,7 @@ impl<'a> Lowering<'a> {
                 let matches = self.regex(a, b, "", scope)?;
                 return self.call(Op::Not, vec![matches]);
             }
-            (Binary::Eq, _) => Op::Compare(Comparison::Equal),
-            (Binary::NotEq, _) => Op::Compare(Comparison::NotEqual),
-            (Binary::Lt, _) => Op::Compare(Comparison::Less),
-            (Binary::LtEq, _) => Op::Compare(Comparison::LessOrEqual),
-            (Binary::Gt, _) => Op::Compare(Comparison::Greater),
-            (Binary::GtEq, _) => Op::Compare(Comparison::GreaterOrEqual),
+            _ if let Some(how) = comparison(op) => Op::Compare(how),
             (Binary::Plus, _) => Op::Arithmetic(Arithmetic::Add),
             (Binary::Minus, _) => Op::Arithmetic(Arithmetic::Subtract),
             (Binary::Multiply, _) => Op::Arithmetic(Arithmetic::Multiply),
@@ -325,6 +331,18 @@ impl<'a> Lowering<'a> {
         }
         self.patterns.compile(&format!("{flags}{pattern}")).map_err(|error| shorten(&error))
     }
+}
+
+fn comparison(op: &Binary) -> Option<Comparison> {
+    Some(match op {
+        Binary::Eq => Comparison::Equal,
+        Binary::NotEq => Comparison::NotEqual,
+        Binary::Lt => Comparison::Less,
+        Binary::LtEq => Comparison::LessOrEqual,
+        Binary::Gt => Comparison::Greater,
+        Binary::GtEq => Comparison::GreaterOrEqual,
+        _ => return None,
+    })
 }
 
 fn literal(value: &ast::Value) -> Result<Expr, String> {

@@ -5,10 +5,12 @@
 use model::clamp;
 use sqlparser::ast;
 
+use super::from;
 use super::lower::{Lowering, Scope, refuse, unsupported};
 use super::syntax::shorten;
 use super::tokens::Source;
 use crate::Value;
+use crate::expr::arrays::UNNESTED;
 use crate::expr::{Expr, Op, Part, Path, Root};
 use crate::plan::{Grouping, Plan, SortKey, unique_name};
 
@@ -21,7 +23,7 @@ type Item<'a> = Option<&'a ast::Expr>;
 
 pub(super) fn plan(source: Source, query: &ast::Query, now_ms: i64) -> Result<Plan, String> {
     let select = select_of(query)?;
-    let mut lowering = Lowering::new(now_ms, table_alias(select)?);
+    let mut lowering = from::lowering(select, now_ms)?;
     let (items, columns, mut row) = select_list(select, &mut lowering)?;
     let condition = select.selection.as_ref().map(|expr| lowering.lower(expr, Scope::record("where")));
     let condition = condition.transpose()?;
@@ -35,6 +37,8 @@ pub(super) fn plan(source: Source, query: &ast::Query, now_ms: i64) -> Result<Pl
     let is_grouped = !keys.is_empty() || !lowering.aggregates.is_empty();
     refuse(&[(having.is_some() && !is_grouped, "having without group by or an aggregate")])?;
     refuse(&[(star.is_some() && is_grouped, "* with group by or an aggregate")])?;
+    refuse(&[(lowering.unnested.is_some() && source.is_latest, "unnest with latest()")])?;
+    refuse(&[(lowering.unnested.is_some() && star.is_some(), "* with unnest")])?;
     if is_distinct && row.len() > columns.len() {
         return Err("with distinct, order by can only use the selected columns".to_owned());
     }
@@ -66,6 +70,7 @@ pub(super) fn plan(source: Source, query: &ast::Query, now_ms: i64) -> Result<Pl
         topic,
         is_latest,
         fields,
+        unnested: lowering.unnested,
         condition,
         inputs,
         grouping,
@@ -111,34 +116,6 @@ fn select_of(query: &ast::Query) -> Result<&ast::Select, String> {
         (value_table_mode.is_some(), "select as"),
     ])?;
     Ok(select)
-}
-
-/// Checks the `from` clause, and returns its alias.
-fn table_alias(select: &ast::Select) -> Result<Option<&str>, String> {
-    let [ast::TableWithJoins { relation, joins }] = &select.from[..] else {
-        return Err(unsupported("a join"));
-    };
-    #[rustfmt::skip]
-    let ast::TableFactor::Table {
-        name, alias, args, with_hints, version, with_ordinality, partitions, json_path, sample, index_directives,
-        inheritance,
-    } = relation else {
-        return Err(unsupported("a subquery"));
-    };
-    refuse(&[
-        (!joins.is_empty(), "a join"),
-        (name.0.len() > 1 || json_path.is_some(), "a qualified topic name"),
-        (args.is_some() || *with_ordinality, "a table function other than latest()"),
-        (!with_hints.is_empty() || !index_directives.is_empty() || inheritance.is_some(), "a table hint"),
-        (version.is_some(), "a table version"),
-        (!partitions.is_empty(), "a partition clause"),
-        (sample.is_some(), "tablesample"),
-        (
-            alias.as_ref().is_some_and(|it| !it.columns.is_empty() || it.at.is_some()),
-            "a column list after an alias",
-        ),
-    ])?;
-    Ok(alias.as_ref().map(|alias| &*alias.name.value))
 }
 
 /// Returns the items, their names and their expressions.
@@ -320,6 +297,8 @@ fn of_group(expr: Expr, keys: &[Expr], lowering: &Lowering<'_>) -> Result<Expr, 
             }
             shorten(&lowering.fields.0[index].to_string())
         }
+        (Expr::Element(UNNESTED), _) => "the element of unnest".to_owned(),
+        (expr @ Expr::Element(_), _) => return Ok(expr),
         (Expr::Part(part), _) => part.column().to_owned(),
     };
     Err(format!("{name} must be in group by, or within an aggregate such as max({name})"))

@@ -69,6 +69,50 @@ fn check_expressions(record: &Record, cases: &[(&str, &str)]) {
 }
 
 #[test]
+fn unnest_makes_a_row_of_each_element() {
+    let all = records([
+        r#"{"id": 1, "a": [{"n": 2}, {"n": 3}, null]}"#,
+        r#"{"id": 2, "a": []}"#,
+        r#"{"id": 3, "a": [{"n": 2}]}"#,
+    ]);
+    assert_eq!(run("select id, unnest(a).n from t limit 2 offset 2", &all), "1 null, 3 2");
+    for from in ["t, unnest(a) as u(e)", "t o cross join unnest(o.a) e"] {
+        assert_eq!(
+            run(&format!("select e.n, sum(id) from {from} where e.n > 0 group by 1"), &all),
+            "2 4, 3 1"
+        );
+    }
+}
+
+#[test]
+fn a_local_time_is_shown_without_an_offset_and_converts_back() {
+    let day = "date_trunc('day', at at time zone 'Europe/Berlin')";
+    check_expressions(
+        &records([r#"{"at": "2026-06-30T22:30:00Z"}"#])[0],
+        &[
+            ("at at time zone 'Europe/Berlin'", "2026-07-01T00:30:00.000"),
+            (day, "2026-07-01T00:00:00.000"),
+            (&format!("{day} at time zone 'Europe/Berlin'"), "2026-06-30T22:00:00.000Z"),
+            ("timezone('America/New_York', timestamp '2026-01-01 12:00')", "2026-01-01T17:00:00.000Z"),
+        ],
+    );
+}
+
+#[test]
+fn the_envelope_of_connect_gives_its_payload_types() {
+    let envelope = r#"{"schema": {"type": "struct", "fields": [{"field": "born", "type": "int32", "name": "io.debezium.time.Date"},
+        {"field": "paid", "type": "bytes", "name": "org.apache.kafka.connect.data.Decimal", "parameters": {"scale": "2"}}]},
+        "payload": {"born": 19000, "paid": "B88="}}"#;
+    let cases = [
+        ("payload.born", "2022-01-08"),
+        ("payload.born = 19000", "true"),
+        ("payload.paid", "19.99"),
+        ("schema.type", "struct"),
+    ];
+    check_expressions(&records([envelope])[0], &cases);
+}
+
+#[test]
 fn columns_come_from_the_value_and_from_the_record() {
     let value = r#" {"user": {"order": [7, {"id": "a\"b"}]}, "value": 1, "value": 2, "a-b": true, "@t": "\ud83d!",
         "id": 18446744073709551615, "price": "12.50", "text": "{\"n\": 3}", "_key": "own", "interval": 5} "#;
@@ -255,9 +299,9 @@ fn conditions_become_bounds() {
 fn an_execution_reports_its_state() {
     let all = records([r#"{"a": 1}"#; 3]);
     let mut first = parse("select * from t where b is null and offset is null limit 1 offset 1").execute(0);
-    assert!(first.push(&all[0]).unwrap().is_none() && !first.is_done());
-    assert_eq!(first.push(&all[1]).unwrap().unwrap().record.as_deref(), Some(&all[1]));
-    assert!(first.is_done() && first.push(&all[2]).unwrap().is_none());
+    assert!(first.push(&all[0]).unwrap().is_empty() && !first.is_done());
+    assert_eq!(first.push(&all[1]).unwrap()[0].record.as_deref(), Some(&all[1]));
+    assert!(first.is_done() && first.push(&all[2]).unwrap().is_empty());
     assert!(
         matches!(&first.warnings()[..], [b, offset] if b.contains("\"b\"") && offset.contains("_offset"))
     );
@@ -304,7 +348,12 @@ fn errors_name_the_mistake_or_the_unsupported_feature() {
         ("select a into u from t", "(into)"),
         ("select a from t for update", "(for)"),
         ("select a from t order by a collate nocase", "(collate)"),
-        ("select _time at time zone 'CET' from t", "time zone"),
+        ("select _time at time zone 'Mars/Olympus' from t", "not a time zone"),
+        ("select a::timestamp at time zone 'CET' from t", "ambiguous"),
+        ("select unnest(a), unnest(b) from t", "a second array"),
+        ("select unnest(a) from latest(t)", "unnest with latest()"),
+        ("select unnest(a), count(*) from t", "must be in group by"),
+        ("select list_filter(a, x -> sum(x) > 1) from t", "not allowed in a lambda"),
         ("select distinct on (a) b from t", "distinct on"),
         ("select a from t group by rollup(a)", "rollup()"),
         ("select a from t(1)", "a table function"),

@@ -15,14 +15,13 @@ const KEYWORDS: &str = "select distinct all on as from where group by having ord
     milliseconds second seconds minute minutes hour hours day days week weeks month months quarter year years";
 
 /// Words that explain a syntax error near them, and the features that they stand for.
-const UNSUPPORTED: [(&str, &str); 9] = [
+const UNSUPPORTED: [(&str, &str); 8] = [
     ("join", "a join"),
     ("union intersect except", "combining queries"),
     ("over window qualify", "a window function"),
     ("with", "a with clause"),
     ("exists lateral", "a subquery"),
     ("top fetch", "this form of limit"),
-    ("zone", "a time zone other than UTC"),
     ("similar glob match", "this form of like or regexp"),
     ("into collate within for tablesample pivot unpivot prewhere connect grouping using xor", "this clause"),
 ];
@@ -63,6 +62,7 @@ pub(super) fn prepare(
             .filter(|_| is_word(&tokens, 0, "with"))
             .unwrap_or_else(other));
     }
+    normalize(&mut tokens);
     let source = take_source(text, &gaps, &mut tokens);
     for at in 1..tokens.len() {
         if is_word(&tokens, at, "select") {
@@ -77,12 +77,33 @@ pub(super) fn prepare(
         }
         let next = tokens.get(at + 1).map(|it| &it.token);
         let has_literal = matches!(next, Some(Token::SingleQuotedString(_) | Token::Number(..)));
-        let is_keyword = is_word(&tokens, at, KEYWORDS) && (has_literal || !is_word(&tokens, at, "interval"));
+        let is_keyword = is_word(&tokens, at, KEYWORDS) && (has_literal || !is_word(&tokens, at, "interval"))
+            || is_word(&tokens, at, "any") && next == Some(&Token::LParen)
+            || (0..3).any(|before| are_words(&tokens, at.wrapping_sub(before), &["at", "time", "zone"]));
         if let (Token::Word(word), false) = (&mut tokens[at].token, is_keyword) {
             word.keyword = Keyword::NoKeyword;
         }
     }
     Ok((source?, tokens))
+}
+
+/// Replaces `cross join unnest` with `, unnest`, and `lambda x:` with `x ->`.
+fn normalize(tokens: &mut Vec<TokenWithSpan>) {
+    for at in (0..tokens.len()).rev() {
+        if are_words(tokens, at, &["cross", "join", "unnest"]) {
+            tokens[at + 1].token = Token::Comma;
+            tokens.remove(at);
+        } else if is_word(tokens, at, "lambda")
+            && tokens.get(at + 2).is_some_and(|it| it.token == Token::Colon)
+        {
+            tokens[at + 2].token = Token::Arrow;
+            tokens.remove(at);
+        }
+    }
+}
+
+fn are_words(tokens: &[TokenWithSpan], first: usize, words: &[&str]) -> bool {
+    words.iter().enumerate().all(|(index, word)| is_word(tokens, first.saturating_add(index), word))
 }
 
 /// Names an unsupported feature whose word is at most two tokens away from `at`.

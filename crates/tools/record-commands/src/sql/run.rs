@@ -91,7 +91,7 @@ impl Run {
                 for decoded in schemas.decode(&mut records).await {
                     self.records += 1;
                     self.bytes += decoded.record.size_bytes() as u64;
-                    if let Some(row) = self.execution.push(&decoded).map_err(failure)? {
+                    for row in self.execution.push(&decoded).map_err(failure)? {
                         self.pages.add(row).await?;
                     }
                     if self.is_done() {

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use crate::avro::java;
 use crate::avro::name::Name;
 use crate::avro::types::{Attributes, Enum, Logical, Members, Named};
+use crate::connect;
 use crate::json::Json;
 
 /// Maximum size of a `fixed` type. No record is this large.
@@ -39,6 +40,10 @@ pub(super) fn logical(json: &Json) -> Option<Box<Logical>> {
     let digits = |member| json.get(member).filter(|_| name == "decimal").and_then(count);
     let (precision, scale) = (digits("precision"), digits("scale").unwrap_or(0));
     Some(Box::new(Logical { name, precision, scale }))
+}
+
+pub(super) fn connect_type(json: &Json) -> Option<connect::Logical> {
+    connect::Logical::named(json.get("connect.name")?.as_str()?).filter(|_| json.get("logicalType").is_none())
 }
 
 pub(super) fn named(json: &Json, keyword: &str, enclosing: &Arc<str>) -> Result<Named, String> {

@@ -2,6 +2,7 @@
 
 use sqlparser::ast;
 
+use super::zones::keeping_local;
 use super::{Lowering, Scope, refuse, unsupported};
 use crate::Value;
 use crate::expr::calendar::{self, Interval};
@@ -25,7 +26,7 @@ const AGGREGATES: [(&str, AggregateKind); 12] = [
     ("max_by", AggregateKind::ArgMax),
 ];
 /// The functions that are not in [`functions::NAMED`].
-const SPECIAL: [&str; 9] = [
+const SPECIAL: [&str; 13] = [
     "now",
     "coalesce",
     "ifnull",
@@ -35,6 +36,10 @@ const SPECIAL: [&str; 9] = [
     "date_part",
     "regexp_matches",
     "regexp_extract",
+    "timezone",
+    "unnest",
+    "list_filter",
+    "list_transform",
 ];
 
 impl<'a> Lowering<'a> {
@@ -92,7 +97,7 @@ impl<'a> Lowering<'a> {
         let now = Expr::Literal(Value::time(self.now_ms));
         let op = match (name, arguments) {
             ("now" | "current_timestamp", []) => return Ok(now),
-            ("current_date", []) => return self.named("date", vec![now]),
+            ("current_date", []) => return self.date(now),
             ("coalesce", [_, ..]) | ("ifnull", [_, _]) => Op::Coalesce,
             ("iif", [_, _, _]) => Op::Case { has_operand: false },
             ("date_trunc" | "time_bucket" | "date_part", [first, time]) => {
@@ -114,6 +119,15 @@ impl<'a> Lowering<'a> {
             ("year" | "quarter" | "month" | "week" | "day" | "hour" | "minute" | "second", [time]) => {
                 let time = self.lower(time, scope)?;
                 return self.date_part(name, time);
+            }
+            ("timezone", [zone, time]) => return self.at_time_zone(time, zone, scope),
+            ("unnest", [array]) => return self.unnest(array),
+            ("list_filter" | "array_filter" | "list_transform" | "array_transform", _) => {
+                return self.lambda_call(name, arguments, scope);
+            }
+            ("date", [time]) => {
+                let time = self.lower(time, scope)?;
+                return self.date(time);
             }
             ("regexp_matches", [text, pattern]) => return self.regex(text, pattern, "", scope),
             ("regexp_extract", [text, pattern, group @ ..]) if group.len() < 2 => {
@@ -142,6 +156,10 @@ impl<'a> Lowering<'a> {
         };
         let operands = self.lower_all(arguments.iter().copied(), scope)?;
         self.call(op, operands)
+    }
+
+    fn date(&self, time: Expr) -> Result<Expr, String> {
+        keeping_local(time, |time| self.named("date", vec![time]))
     }
 
     fn named(&self, name: &str, operands: Vec<Expr>) -> Result<Expr, String> {
@@ -236,9 +254,11 @@ impl<'a> Lowering<'a> {
             "timestamp" | "timestamptz" | "date" => {
                 self.parse_time_literal(&mut operand)?;
                 if name == "date" {
-                    return self.named("date", vec![operand]);
+                    return self.date(operand);
                 }
-                &functions::TO_TIME
+                return keeping_local(operand, |time| {
+                    self.call(Op::Function(&functions::TO_TIME), vec![time])
+                });
             }
             _ => {
                 return Err(format!(
@@ -260,13 +280,14 @@ impl<'a> Lowering<'a> {
         let Interval { months, ms } = interval_of(interval)?;
         let mut time = self.lower(time, scope)?;
         self.parse_time_literal(&mut time)?;
-        if months == 0 {
-            time = self.call(Op::Function(&functions::BEFORE_INTERVAL), vec![time])?;
-        } else {
-            time = self
-                .call(Op::Function(&functions::ADD_MONTHS), vec![time, int(months.saturating_mul(sign))])?;
-        }
-        self.call(Op::Arithmetic(Arithmetic::Add), vec![time, int(ms.saturating_mul(sign))])
+        keeping_local(time, |time| {
+            let time = if months == 0 {
+                self.call(Op::Function(&functions::BEFORE_INTERVAL), vec![time])?
+            } else {
+                self.call(Op::Function(&functions::ADD_MONTHS), vec![time, int(months.saturating_mul(sign))])?
+            };
+            self.call(Op::Arithmetic(Arithmetic::Add), vec![time, int(ms.saturating_mul(sign))])
+        })
     }
 
     fn bucket(&self, width: Interval, time: Expr) -> Result<Expr, String> {
@@ -279,7 +300,7 @@ impl<'a> Lowering<'a> {
                 );
             }
         };
-        self.call(Op::Function(function), vec![time, int(width)])
+        keeping_local(time, |time| self.call(Op::Function(function), vec![time, int(width)]))
     }
 
     fn date_part(&self, part: &str, time: Expr) -> Result<Expr, String> {

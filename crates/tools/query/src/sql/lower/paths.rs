@@ -28,6 +28,7 @@ impl<'a> Lowering<'a> {
         }
         let (root, rest) = match &steps[..] {
             _ if names.is_empty() => (self.lower(root, scope)?, &steps[..]),
+            _ if let Some(element) = self.element(&steps) => element,
             [Step::Field(table), Step::Field(name), ..] if self.table_alias == Some(table) => {
                 self.column(name, &steps[1..], Scope { has_aliases: false, ..scope })?
             }

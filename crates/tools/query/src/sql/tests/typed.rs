@@ -29,7 +29,7 @@ fn check(format: Format, text: &str, values: &[&str], cases: &[(&str, &str)]) {
             let query = parse(text);
             let mut execution = query.execute(usize::MAX);
             let mut rows: Vec<Row> =
-                decoded.clone().filter_map(|record| execution.push(record).unwrap()).collect();
+                decoded.clone().flat_map(|record| execution.push(record).unwrap()).collect();
             rows.extend(execution.finish().unwrap());
             lines(&query.table(rows).rows)
         };

@@ -123,14 +123,15 @@ fn write_object<'a>(
 
 impl Sink for SqlExport {
     fn push(&mut self, message: &Message, missing: &mut Missing) -> Result<(), Failure> {
-        let Some(row) = self.run.push(message, missing)? else { return Ok(()) };
-        if self.format == Format::Csv || row.record.is_none() {
-            self.waiting_bytes += row_bytes(&row);
-            self.waiting.push_back(Row { record: None, ..row });
-        } else if is_exportable(message, missing) {
-            // The row has only the decoded record.
-            write_json(message, &mut self.text);
-            self.matched += 1;
+        for row in self.run.push(message, missing)? {
+            if self.format == Format::Csv || row.record.is_none() {
+                self.waiting_bytes += row_bytes(&row);
+                self.waiting.push_back(Row { record: None, ..row });
+            } else if is_exportable(message, missing) {
+                // The row has only the decoded record.
+                write_json(message, &mut self.text);
+                self.matched += 1;
+            }
         }
         Ok(())
     }

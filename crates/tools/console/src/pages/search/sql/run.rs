@@ -22,10 +22,10 @@ impl Run {
         Self { execution: Some(query.execute(bytes_max)), query, warnings: Vec::new(), bytes_max }
     }
 
-    pub(super) fn push(&mut self, message: &Message, missing: &mut Missing) -> Result<Option<Row>, Failure> {
-        let Some(execution) = &mut self.execution else { return Ok(None) };
+    pub(super) fn push(&mut self, message: &Message, missing: &mut Missing) -> Result<Vec<Row>, Failure> {
+        let Some(execution) = &mut self.execution else { return Ok(Vec::new()) };
         if !is_within_query_limit(message, missing) {
-            return Ok(None);
+            return Ok(Vec::new());
         }
         message
             .queried(|record| execution.push(record))

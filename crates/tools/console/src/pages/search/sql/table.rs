@@ -85,7 +85,7 @@ fn cell(value: &query::Value<'_>) -> Value {
 
 impl Sink for SqlTable {
     fn push(&mut self, message: &Message, missing: &mut Missing) -> Result<(), Failure> {
-        if let Some(row) = self.run.push(message, missing)? {
+        for row in self.run.push(message, missing)? {
             self.add(row);
         }
         Ok(())

@@ -4,23 +4,24 @@ use std::ops::ControlFlow;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use schema_formats::json::Json;
-use schema_formats::shape::{Member, Shape};
-use schema_formats::value::{Decimal, Event, Scalar, Visitor};
-use schema_formats::visit_parsed_json;
 
-use crate::schema::DECIMAL_DIGITS_MAX;
+use super::Logical;
+use crate::json::Json;
+use crate::json_schema::visit_parsed_json;
+use crate::shape::{Member, Shape};
+use crate::value::{Decimal, Event, Scalar, Visitor, unscaled};
 
 /// Deeper values are JSON text.
 const DEPTH_MAX: usize = 16;
-const MILLI_NS: i64 = 1_000_000;
-const MICRO_NS: i64 = 1_000;
+/// The precision of a decimal that declares none.
+const DEFAULT_PRECISION: usize = 38;
 
 /// Ends a visit, with a reason unless the visitor has stopped.
 type Flow = ControlFlow<Option<String>>;
 
 /// Splits an envelope into its schema and its payload, or returns the value if it is none. The schema may be null.
-pub(crate) fn open_envelope(json: Json) -> Result<(Json, Json), Json> {
+#[expect(clippy::missing_errors_doc, reason = "`Err` returns the argument")]
+pub fn open_envelope(json: Json) -> Result<(Json, Json), Json> {
     let is_schema = |schema: &Json| *schema == Json::Null || schema.get("type").is_some();
     let is_envelope = json.as_object().is_some_and(|members| members.len() == 2)
         && json.get("schema").is_some_and(is_schema)
@@ -36,8 +37,9 @@ pub(crate) fn open_envelope(json: Json) -> Result<(Json, Json), Json> {
     }
 }
 
+/// The type of JSON that Kafka Connect has written.
 #[derive(Debug)]
-pub(crate) enum ConnectType {
+pub enum ConnectType {
     /// A value whose JSON needs no conversion.
     Plain(Shape),
     Float,
@@ -47,18 +49,7 @@ pub(crate) enum ConnectType {
         precision: usize,
         scale: usize,
     },
-    /// A decimal whose every value has its own scale.
-    VariableDecimal,
-    Date,
-    Time {
-        unit_ns: i64,
-    },
-    Timestamp {
-        unit_ns: i64,
-        is_local: bool,
-    },
-    /// Text as in RFC 3339.
-    ZonedTimestamp,
+    Logical(Logical),
     Array(Box<Self>),
     /// With strings as keys.
     Map(Box<Self>),
@@ -71,13 +62,37 @@ fn text<'a>(json: &'a Json, name: &str) -> &'a str {
 
 impl ConnectType {
     /// Returns the type of a struct's field.
-    pub(crate) fn of_field(schema: &Json, name: &str) -> Option<Self> {
+    #[must_use]
+    pub fn of_field(schema: &Json, name: &str) -> Option<Self> {
         schema.get("fields")?.as_array()?.iter().find(|field| text(field, "field") == name).map(Self::of)
     }
 
     /// A type that it does not know is JSON text.
-    pub(crate) fn of(schema: &Json) -> Self {
+    #[must_use]
+    pub fn of(schema: &Json) -> Self {
         Self::nested(schema, 0)
+    }
+
+    /// Returns the type of the payloads of a JSON Schema.
+    #[must_use]
+    pub fn of_shape(shape: &Shape) -> Self {
+        match shape {
+            Shape::Annotated(annotated) => match (&annotated.meant, annotated.unit_ns) {
+                (Shape::Date, _) => Self::Logical(Logical::Date),
+                (Shape::Time, Some(unit_ns)) => Self::Logical(Logical::Time { unit_ns }),
+                (&Shape::Timestamp { is_local }, Some(unit_ns)) => {
+                    Self::Logical(Logical::Timestamp { unit_ns, is_local })
+                }
+                (Shape::String, _) => Self::Logical(Logical::VariableDecimal),
+                _ => Self::Plain(Shape::Json),
+            },
+            Shape::List(items) => Self::Array(Self::of_shape(items).into()),
+            Shape::Map(_, values) => Self::Map(Self::of_shape(values).into()),
+            Shape::Struct(members) => {
+                Self::Struct(members.iter().map(|it| (it.name.clone(), Self::of_shape(&it.shape))).collect())
+            }
+            _ => Self::Plain(Shape::Json),
+        }
     }
 
     fn nested(schema: &Json, depth: usize) -> Self {
@@ -105,31 +120,17 @@ impl ConnectType {
 
     fn logical(schema: &Json) -> Option<Self> {
         let parameter = |name| text(schema.get("parameters")?, name).parse::<usize>().ok();
-        Some(match text(schema, "name") {
-            "org.apache.kafka.connect.data.Decimal" => Self::Decimal {
-                precision: parameter("connect.decimal.precision").unwrap_or(DECIMAL_DIGITS_MAX),
+        match text(schema, "name") {
+            "org.apache.kafka.connect.data.Decimal" => Some(Self::Decimal {
+                precision: parameter("connect.decimal.precision").unwrap_or(DEFAULT_PRECISION),
                 scale: parameter("scale")?,
-            },
-            "io.debezium.data.VariableScaleDecimal" => Self::VariableDecimal,
-            "io.debezium.data.Uuid" => Self::Plain(Shape::Uuid),
-            "org.apache.kafka.connect.data.Date" | "io.debezium.time.Date" => Self::Date,
-            "org.apache.kafka.connect.data.Time" | "io.debezium.time.Time" => {
-                Self::Time { unit_ns: MILLI_NS }
-            }
-            "io.debezium.time.MicroTime" => Self::Time { unit_ns: MICRO_NS },
-            "io.debezium.time.NanoTime" => Self::Time { unit_ns: 1 },
-            "org.apache.kafka.connect.data.Timestamp" => {
-                Self::Timestamp { unit_ns: MILLI_NS, is_local: false }
-            }
-            "io.debezium.time.Timestamp" => Self::Timestamp { unit_ns: MILLI_NS, is_local: true },
-            "io.debezium.time.MicroTimestamp" => Self::Timestamp { unit_ns: MICRO_NS, is_local: true },
-            "io.debezium.time.NanoTimestamp" => Self::Timestamp { unit_ns: 1, is_local: true },
-            "io.debezium.time.ZonedTimestamp" => Self::ZonedTimestamp,
-            _ => return None,
-        })
+            }),
+            name => Logical::named(name).map(Self::Logical),
+        }
     }
 
-    pub(crate) fn shape(&self) -> Shape {
+    #[must_use]
+    pub fn shape(&self) -> Shape {
         match *self {
             Self::Plain(ref shape) => shape.clone(),
             Self::Float => Shape::Float,
@@ -138,11 +139,8 @@ impl ConnectType {
             Self::Decimal { precision, scale } if precision >= scale.max(1) => {
                 Shape::Decimal { precision, scale }
             }
-            Self::Decimal { .. } | Self::VariableDecimal => Shape::String,
-            Self::Date => Shape::Date,
-            Self::Time { .. } => Shape::Time,
-            Self::Timestamp { is_local, .. } => Shape::Timestamp { is_local },
-            Self::ZonedTimestamp => Shape::Timestamp { is_local: false },
+            Self::Decimal { .. } => Shape::String,
+            Self::Logical(logical) => logical.shape(),
             Self::Array(ref items) => Shape::List(items.shape().into()),
             Self::Map(ref values) => Shape::Map(Shape::String.into(), values.shape().into()),
             Self::Struct(ref fields) => {
@@ -151,40 +149,35 @@ impl ConnectType {
         }
     }
 
-    /// Passes the typed values of a payload to `visitor`, until it stops.
-    pub(crate) fn visit(&self, json: &Json, visitor: &mut dyn Visitor) -> Result<(), String> {
-        self.walk("value", json, visitor).break_value().flatten().map_or(Ok(()), Err)
+    /// Passes the typed values of a payload to `visitor`, until it stops. A value that does not match its type has that of its JSON.
+    ///
+    /// # Errors
+    /// A number is too large.
+    pub fn visit(&self, json: &Json, visitor: &mut dyn Visitor) -> Result<(), String> {
+        self.walk(json, visitor).break_value().flatten().map_or(Ok(()), Err)
     }
 
-    fn walk(&self, name: &str, json: &Json, visitor: &mut dyn Visitor) -> Flow {
-        let invalid =
-            |name: &str| ControlFlow::Break(Some(format!("field {name} does not match its Connect schema")));
+    fn walk(&self, json: &Json, visitor: &mut dyn Visitor) -> Flow {
         match (self, json) {
-            (Self::Plain(_), _) | (_, Json::Null) => {
-                let mut watched = Watched { visitor, has_stopped: false };
-                match visit_parsed_json(json, &mut watched) {
-                    Ok(()) if watched.has_stopped => ControlFlow::Break(None),
-                    Ok(()) => ControlFlow::Continue(()),
-                    Err(_) => invalid(name),
-                }
-            }
             (Self::Array(of), Json::Array(items)) => {
                 emit(visitor, Event::StartArray)?;
-                items.iter().try_for_each(|item| of.walk(name, item, visitor))?;
+                items.iter().try_for_each(|item| of.walk(item, visitor))?;
                 emit(visitor, Event::EndArray)
             }
             (Self::Map(_) | Self::Struct(_), Json::Object(members)) => {
                 emit(visitor, Event::StartObject)?;
                 for (position, (name, value)) in members.iter().enumerate() {
-                    let Some(of) = self.member(name, position) else { return invalid(name) };
                     emit(visitor, Event::Key(name))?;
-                    of.walk(name, value, visitor)?;
+                    match self.member(name, position) {
+                        Some(of) => of.walk(value, visitor)?,
+                        None => walk_plain(value, visitor)?,
+                    }
                 }
                 emit(visitor, Event::EndObject)
             }
             _ => match self.scalar(json, &mut Vec::new()) {
                 Some(scalar) => emit(visitor, Event::Scalar(scalar)),
-                None => invalid(name),
+                None => walk_plain(json, visitor),
             },
         }
     }
@@ -211,21 +204,22 @@ impl ConnectType {
                 Scalar::Decimal(Decimal::new(bytes, *scale)?)
             }
             (Self::Decimal { scale, .. }, _) => Scalar::Decimal(Decimal::new(decode(json, bytes)?, *scale)?),
-            (Self::VariableDecimal, _) => {
+            (Self::Logical(Logical::VariableDecimal), _) => {
                 let scale = json.get("scale")?.as_i64()?.try_into().ok()?;
                 Scalar::Decimal(Decimal::new(decode(json.get("value")?, bytes)?, scale)?)
             }
-            (Self::Date, _) => Scalar::Date(json.as_i64()?.try_into().ok()?),
-            (Self::Time { unit_ns }, _) => Scalar::TimeOfDay { count: json.as_i64()?, unit_ns: *unit_ns },
-            (Self::Timestamp { unit_ns, .. }, _) => {
-                Scalar::Timestamp { count: json.as_i64()?.into(), unit_ns: *unit_ns }
-            }
-            (Self::ZonedTimestamp, Json::String(text)) => {
-                let micros = chrono::DateTime::parse_from_rfc3339(text).ok()?.timestamp_micros();
-                Scalar::Timestamp { count: micros.into(), unit_ns: MICRO_NS }
-            }
+            (Self::Logical(logical), _) => logical.of_integer(json.as_i64()?)?,
             _ => return None,
         })
+    }
+}
+
+fn walk_plain(json: &Json, visitor: &mut dyn Visitor) -> Flow {
+    let mut watched = Watched { visitor, has_stopped: false };
+    match visit_parsed_json(json, &mut watched) {
+        Ok(()) if watched.has_stopped => ControlFlow::Break(None),
+        Ok(()) => ControlFlow::Continue(()),
+        Err(error) => ControlFlow::Break(Some(error.0)),
     }
 }
 
@@ -247,19 +241,4 @@ fn emit(visitor: &mut dyn Visitor, event: Event<'_>) -> Flow {
 
 fn decode<'a>(json: &Json, bytes: &'a mut Vec<u8>) -> Option<&'a [u8]> {
     STANDARD.decode_vec(json.as_str()?, bytes).ok().map(|()| &bytes[..])
-}
-
-/// Returns a JSON number times 10^`scale`, for the converter's `decimal.format=NUMERIC`, unless that has a fraction.
-fn unscaled(number: &str, scale: usize) -> Option<i128> {
-    let (mantissa, exponent) = number.split_once(['e', 'E']).unwrap_or((number, "0"));
-    let (whole, fraction) = mantissa.split_once('.').unwrap_or((mantissa, ""));
-    let fraction = fraction.trim_end_matches('0');
-    let shift = i128::from(exponent.parse::<i32>().ok()?) + scale as i128 - fraction.len() as i128;
-    [whole, fraction].concat().parse::<i128>().ok()?.checked_mul(10_i128.checked_pow(shift.try_into().ok()?)?)
-}
-
-#[test]
-fn a_numeric_decimal_is_scaled_exactly_or_refused() {
-    let scaled = ["-0.5", "12.300", "1E+3", "1.234", "1e40"].map(|number| unscaled(number, 2));
-    assert_eq!(scaled, [Some(-50), Some(1_230), Some(100_000), None, None]);
 }
