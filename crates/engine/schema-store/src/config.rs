@@ -68,6 +68,25 @@ impl Config {
             .optional("overrideRuleSet", self.override_rule_set.as_ref())
     }
 
+    /// Returns this config without the members that a request's body sets to `null`.
+    pub(crate) fn without_nulls_of(self, body: &Members<'_>) -> Self {
+        let stays = |name| !body.is_null(name);
+        Self {
+            level: self.level.filter(|_| stays("compatibility")),
+            policy: self.policy.filter(|_| stays("compatibilityPolicy")),
+            group: self.group.filter(|_| stays("compatibilityGroup")),
+            alias: self.alias.filter(|_| stays("alias")),
+            normalize: self.normalize.filter(|_| stays("normalize")),
+            validate_fields: self.validate_fields.filter(|_| stays("validateFields")),
+            validate_new_schemas: self.validate_new_schemas.filter(|_| stays("validateNewSchemas")),
+            validate_rules: self.validate_rules.filter(|_| stays("validateRules")),
+            default_metadata: self.default_metadata.filter(|_| stays("defaultMetadata")),
+            override_metadata: self.override_metadata.filter(|_| stays("overrideMetadata")),
+            default_rule_set: self.default_rule_set.filter(|_| stays("defaultRuleSet")),
+            override_rule_set: self.override_rule_set.filter(|_| stays("overrideRuleSet")),
+        }
+    }
+
     /// Returns this config with the members that `update` sets. An empty alias or group removes it.
     pub(crate) fn updated(self, update: Self) -> Self {
         Self {

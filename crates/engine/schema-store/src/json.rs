@@ -29,6 +29,11 @@ impl<'a> Members<'a> {
         self.0.get(name).map(|value| value.get()).filter(|value| *value != "null")
     }
 
+    /// Returns whether a member is present with the value `null`.
+    pub(crate) fn is_null(&self, name: &str) -> bool {
+        self.0.get(name).is_some_and(|value| value.get() == "null")
+    }
+
     pub(crate) fn names(&self) -> impl Iterator<Item = &String> {
         self.0.keys()
     }

@@ -49,7 +49,8 @@ pub(super) fn get_config(request: &Request<'_>, scope: &Subject) -> Result<Respo
 pub(super) fn put_config(request: &Request<'_>, scope: &Subject) -> Result<Decision, Error> {
     request.access.require(Operation::AlterConfigs, scope)?;
     scope.validate_scope()?;
-    let update = Config::read(&request.body()?)?;
+    let body = request.body()?;
+    let update = Config::read(&body)?;
     update.validate_rule_sets()?;
     request.require_writable(scope)?;
     let mut description = format!("changed the config of {scope}");
@@ -63,8 +64,9 @@ pub(super) fn put_config(request: &Request<'_>, scope: &Subject) -> Result<Decis
         request.access.require_read(&target)?;
         description += &format!(", alias of {}", Quoted(alias));
     }
-    let response = Response::ok(update.write(Object::new(), "compatibility").finish());
-    let config = request.state.configs.get(scope.as_str()).cloned().unwrap_or_default().updated(update);
+    let old = request.state.configs.get(scope.as_str()).cloned().unwrap_or_default();
+    let config = old.without_nulls_of(&body).updated(update);
+    let response = Response::ok(config.write(Object::new(), "compatibility").finish());
     request.state.require_room_for_config(scope, &config)?;
     let mut change = Change::new(request.state);
     change.push(Record::config(scope, &config).within_limit()?);

@@ -20,7 +20,7 @@ fn the_innermost_config_applies_as_a_whole() {
     registry.ok("PUT /config/a", &json!({"normalize": true}));
     assert_eq!(levels(&mut registry), json!(["BACKWARD", "FULL", "NONE"]));
     registry.ok("PUT /contexts/.prod/config", &json!({"compatibility": "FORWARD"}));
-    registry.ok("PUT /config/a", &json!({"compatibility": "FULL", "normalize": null}));
+    registry.ok("PUT /config/a", &json!({"compatibility": "FULL"}));
     assert_eq!(registry.delete("/config/a"), json!({"compatibilityLevel": "FULL", "normalize": true}));
     assert_eq!(registry.delete("/config"), json!({"compatibilityLevel": "FULL"}));
     assert_eq!(levels(&mut registry), json!(["NONE", "NONE", "FORWARD"]));
@@ -49,6 +49,10 @@ fn every_member_of_a_config_survives_updates_and_a_restart() {
     registry.ok("PUT /config/a", &config);
     registry.ok("PUT /config/a", &json!({}));
     assert_eq!(registry.compacted().get("/config/a"), config);
+
+    let names = config.as_object().unwrap().keys().map(String::as_str).chain(["compatibility"]);
+    let nulls = names.map(|name| (name.to_owned(), Value::Null)).collect();
+    assert_eq!(registry.ok("PUT /config/a", &Value::Object(nulls)), json!({}));
 }
 
 #[test]
@@ -155,4 +159,16 @@ fn ids_and_versions_do_not_overflow() {
     registry.delete("/mode/a");
     registry.fails(42202, "POST /subjects/a/versions", &schema(2));
     registry.fails(42205, "POST /subjects/b/versions", &schema(2));
+}
+
+#[test]
+fn null_removes_a_member_of_a_config_and_the_response_has_the_others() {
+    let mut registry = Registry::default();
+    registry.ok("PUT /config/a", &json!({"compatibility": "FULL", "normalize": true, "alias": "b"}));
+    let response = registry.ok("PUT /config/a", &json!({"alias": null}));
+    assert_eq!(response, json!({"compatibility": "FULL", "normalize": true}));
+    assert_eq!(
+        registry.compacted().get("/config/a"),
+        json!({"compatibilityLevel": "FULL", "normalize": true})
+    );
 }
