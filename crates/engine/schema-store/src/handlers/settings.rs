@@ -94,7 +94,11 @@ pub(super) fn get_mode(request: &Request<'_>, scope: &Subject) -> Result<Respons
 }
 
 pub(super) fn put_mode(request: &Request<'_>, scope: &Subject) -> Result<Decision, Error> {
-    let mode = request.body().and_then(|body| Mode::read(&body, Mode::SETTABLE));
+    let body = request.body();
+    if body.as_ref().is_ok_and(|body| body.is_null("mode")) {
+        return clear_mode(request, scope);
+    }
+    let mode = body.and_then(|body| Mode::read(&body, Mode::SETTABLE));
     // An import chooses ids, which the whole context shares.
     let is_import = mode == Ok(Mode::Import);
     let context = Subject::new(scope.context(), "");
@@ -135,11 +139,26 @@ fn purge(request: &Request<'_>, scope: &Subject, change: &mut Change<'_>) -> Res
     Ok(())
 }
 
-/// Deletes a scope's mode, and with `recursive=true` those of the subjects in it.
-pub(super) fn delete_mode(request: &Request<'_>, scope: &Subject) -> Result<Decision, Error> {
+/// Requires the permission to delete a scope's mode, after which it may inherit `IMPORT` from its context.
+fn authorize_mode_deletion(request: &Request<'_>, scope: &Subject) -> Result<(), Error> {
     let context = Subject::new(scope.context(), "");
     let enters_import = request.state.mode(&context).is_import() && !request.state.mode(scope).is_import();
-    request.access.require(Operation::AlterConfigs, if enters_import { &context } else { scope })?;
+    request.access.require(Operation::AlterConfigs, if enters_import { &context } else { scope })
+}
+
+/// Handles `{"mode": null}`, which deletes a scope's mode if it has one.
+fn clear_mode(request: &Request<'_>, scope: &Subject) -> Result<Decision, Error> {
+    authorize_mode_deletion(request, scope)?;
+    let mut change = Change::new(request.state);
+    if request.state.modes.contains_key(scope) {
+        change.remove(&Key::Mode(scope.clone()));
+    }
+    Ok(change.finish(Response::ok(r#"{"mode":null}"#), format!("deleted the mode of {scope}")))
+}
+
+/// Deletes a scope's mode, and with `recursive=true` those of the subjects in it.
+pub(super) fn delete_mode(request: &Request<'_>, scope: &Subject) -> Result<Decision, Error> {
+    authorize_mode_deletion(request, scope)?;
     let modes = &request.state.modes;
     let mut change = Change::new(request.state);
     let mut description = format!("deleted the mode of {scope}");

@@ -183,3 +183,13 @@ fn a_denial_does_not_name_the_target_of_an_alias() {
     let denied = send(&mut registry, &[(Read, Topic("t"))], "GET /subjects/t/versions/1", &Value::Null);
     assert!(!message_of(40301, &denied).contains("secret"));
 }
+
+#[test]
+fn a_null_mode_needs_the_permission_to_delete_the_mode() {
+    let mut registry = Registry::default();
+    registry.set_mode("", "IMPORT");
+    registry.set_mode("/t", "READWRITE");
+    let null = json!({"mode": null});
+    assert_eq!(send(&mut registry, &[(AlterConfigs, Topic("t"))], "PUT /mode/t", &null).status, 403);
+    assert_eq!(send(&mut registry, &[(AlterConfigs, Cluster)], "PUT /mode/t", &null).status, 200);
+}

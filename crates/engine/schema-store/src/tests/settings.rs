@@ -172,3 +172,14 @@ fn null_removes_a_member_of_a_config_and_the_response_has_the_others() {
         json!({"compatibilityLevel": "FULL", "normalize": true})
     );
 }
+
+#[test]
+fn a_null_mode_deletes_the_mode() {
+    let mut registry = Registry::default();
+    let null = json!({"mode": null});
+    registry.set_mode("/a", "READONLY");
+    for _ in 0..2 {
+        assert_eq!(registry.ok("PUT /mode/a", &null), null);
+    }
+    registry.compacted().refuses(40409, "GET /mode/a");
+}
