@@ -126,9 +126,10 @@ impl<'a> Candidate<'a> {
     pub(super) fn completed(&self, number: i32) -> Content {
         let own = self.content.extras();
         let latest = self.request.index.latest(self.subject, false).map(|it| it.content().extras());
-        let inherited = latest.and_then(|it| it.metadata.as_ref()).filter(|_| own.metadata.is_none());
-        let mut metadata = self.config.metadata_for(own.metadata.as_ref().or(inherited));
-        if self.version.is_some() || inherited.is_some_and(|it| it.properties.contains_key(VERSION_PROPERTY))
+        let mut metadata =
+            self.config.metadata_for(own.metadata.as_ref().or_else(|| latest?.metadata.as_ref()));
+        if self.version.is_some()
+            || metadata.as_ref().is_some_and(|it| it.properties.contains_key(VERSION_PROPERTY))
         {
             metadata
                 .get_or_insert_default()

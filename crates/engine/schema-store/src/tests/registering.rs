@@ -245,3 +245,31 @@ fn the_produce_path_sees_the_default_context_with_soft_deleted_versions() {
     let parsed = state.parse_for_payloads(version).unwrap();
     assert!(std::sync::Arc::ptr_eq(&parsed, &version.cached().unwrap().unwrap()));
 }
+
+#[test]
+fn the_version_property_selects_a_version_and_is_stored_as_the_real_number() {
+    let mut registry = Registry::default();
+    let metadata = |value: &str| json!({"properties": {"confluent:version": value}});
+    let body = |number, value| with(schema(number), &json!({"metadata": metadata(value)}));
+    registry.register("a", &schema(1));
+    for (value, stored) in [("2", "2"), ("-1", "3"), ("0", "4")] {
+        assert_eq!(registry.ok("POST /subjects/a/versions", &body(1, value))["metadata"], metadata(stored));
+    }
+    // Version 1 does not have the property.
+    for (value, version) in [("1", 1), ("2", 2), ("3", 3)] {
+        assert_eq!(registry.ok("POST /subjects/a", &body(1, value))["version"], version);
+    }
+    // A client edits the text of version 4 and keeps its metadata. Repeating that adds no version.
+    for _ in 0..2 {
+        assert_eq!(registry.ok("POST /subjects/a/versions", &body(2, "4"))["metadata"], metadata("5"));
+    }
+    // It returns to the earlier text.
+    assert_eq!(registry.register("a", &body(1, "5")).1, 6);
+
+    registry.ok(
+        "PUT /config/b",
+        &json!({"defaultMetadata": {"properties": {"confluent:version": "0", "k": "v"}}}),
+    );
+    let own = with(schema(1), &json!({"metadata": {"properties": {"own": "v"}}}));
+    assert_eq!(registry.register("b", &own), registry.register("b", &own));
+}

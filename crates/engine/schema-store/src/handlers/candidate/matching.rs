@@ -1,6 +1,7 @@
 //! Finds the version that has a request's schema.
 
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
+use std::ops::RangeBounds;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
@@ -16,10 +17,39 @@ use crate::version::Version;
 const IDENTITY_VERSIONS_MAX: usize = 1000;
 
 impl<'a> Candidate<'a> {
-    /// Returns the version that has this schema: by the text as it would be stored, by the text as sent, or by identity.
+    /// Returns the version that has this schema.
     pub(crate) fn find(&self, include_deleted: bool) -> Option<&'a Arc<Version>> {
-        let request = self.request;
         let pattern = Pattern::new(self);
+        let Some(property) = self.content.property(VERSION_PROPERTY).filter(|_| self.version.is_none())
+        else {
+            // The registry replaces the property with the number of the version.
+            return self.find_matching(&pattern.without_version_property(), include_deleted, ..);
+        };
+        if let Some(version) = self.find_matching(&pattern, include_deleted, ..) {
+            return Some(version);
+        }
+        let number = property.parse::<i32>().ok()?;
+        let highest = self.request.index.latest(self.subject, true)?.number;
+        // 0, -1 and the next number ask for a new version.
+        if number < 1 || number - 1 == highest {
+            return None;
+        }
+        // The version with that number need not have the property. Or the property was copied from that version, or from
+        // another subject, and was replaced when this schema was registered.
+        let pattern = pattern.without_version_property();
+        let first = if number <= highest { number } else { 1 };
+        self.find_matching(&pattern, include_deleted, number..=number)
+            .or_else(|| self.find_matching(&pattern, include_deleted, first..))
+    }
+
+    /// Searches the versions with these numbers: by the text as it would be stored, by the text as sent, and by identity.
+    fn find_matching(
+        &self,
+        pattern: &Pattern<'_>,
+        include_deleted: bool,
+        numbers: impl RangeBounds<i32>,
+    ) -> Option<&'a Arc<Version>> {
+        let request = self.request;
         let is_eligible = |version: &'a Arc<Version>| {
             // A client that got the id of a shadowed version would write records that are read with another schema.
             let owner = || request.index.owner_of_id(version.subject.context(), version.id);
@@ -30,6 +60,7 @@ impl<'a> Candidate<'a> {
         let versions =
             versions.take(if self.version == Some(LATEST) { 1 } else { usize::MAX }).filter(|it| {
                 self.id.is_none_or(|id| id == it.id)
+                    && numbers.contains(&it.number)
                     && self.version.is_none_or(|number| number == LATEST || number == it.number)
             });
         let by_text = |text: &str| {
@@ -73,21 +104,21 @@ impl<'a> Pattern<'a> {
     fn new(candidate: &'a Candidate<'_>) -> Self {
         let (own, config) = (candidate.content.extras(), &candidate.config);
         let metadata = own.metadata.iter().flat_map(|it| [Some(it.clone()), config.metadata_for(Some(it))]);
-        let mut metadata: Vec<_> = metadata.flatten().collect();
-        if candidate.version.is_some() {
-            // The registry replaces the property with the number of the version.
-            for metadata in &mut metadata {
-                metadata.properties.remove(VERSION_PROPERTY);
-            }
-        }
         let rule_sets = own.rule_set.iter().flat_map(|it| [Some(it.clone()), config.rule_set_for(Some(it))]);
         let type_name = candidate.content.format.name();
         Self {
             type_name,
             references: sorted(&own.references),
-            metadata,
+            metadata: metadata.flatten().collect(),
             rule_sets: rule_sets.flatten().collect(),
         }
+    }
+
+    fn without_version_property(mut self) -> Self {
+        for metadata in &mut self.metadata {
+            metadata.properties.remove(VERSION_PROPERTY);
+        }
+        self
     }
 
     fn matches(&self, version: &Version) -> bool {
