@@ -98,6 +98,10 @@ impl<'a> Members<'a> {
         Ok(map?.unwrap_or_default())
     }
 
+    pub(crate) fn has_elements(&self, name: &str) -> Result<bool, Error> {
+        Ok(!self.list(name)?.is_empty())
+    }
+
     fn list(&self, name: &str) -> Result<Vec<&'a RawValue>, Error> {
         let Some(value) = self.get(name) else { return Ok(Vec::new()) };
         serde_json::from_str(value).map_err(|_| mismatch(name, "a list", value))

@@ -49,6 +49,8 @@ pub(super) struct Candidate<'a> {
     pub(super) id: Option<i32>,
     /// A positive number, or [`LATEST`].
     pub(super) version: Option<i32>,
+    /// Whether the body asks the registry to edit the tags in the schema's text.
+    pub(super) edits_tags: bool,
     parsed: Result<Schema, Error>,
     /// Why the schema must not be registered although it can be parsed.
     rejection: Option<Error>,
@@ -103,6 +105,7 @@ impl<'a> Candidate<'a> {
             sent_text: sent.text,
             id,
             version,
+            edits_tags: body.has_elements("schemaTagsToAdd")? || body.has_elements("schemaTagsToRemove")?,
             parsed,
             rejection,
         })

@@ -28,6 +28,12 @@ pub(super) fn register(request: &Request<'_>, subject: &Subject) -> Result<Decis
     }
     let is_import = request.state.mode(subject).is_import();
     let candidate = Candidate::read(request, subject, visibility, is_import)?;
+    // Tags select the fields that clients encrypt, so ignoring them would leave those fields in plain text.
+    if candidate.edits_tags {
+        return Err(Error::invalid_schema(
+            "schemaTagsToAdd and schemaTagsToRemove are not supported: edit the tags in the schema's text",
+        ));
+    }
     if let Some(version) = candidate.find(false) {
         request.access.require_version(subject, Some(version))?;
         let object = object_for(version).with("id", &version.id).with("version", &version.number);

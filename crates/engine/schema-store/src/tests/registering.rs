@@ -273,3 +273,14 @@ fn the_version_property_selects_a_version_and_is_stored_as_the_real_number() {
     let own = with(schema(1), &json!({"metadata": {"properties": {"own": "v"}}}));
     assert_eq!(registry.register("b", &own), registry.register("b", &own));
 }
+
+#[test]
+fn a_request_to_edit_tags_is_refused_and_not_ignored() {
+    let mut registry = Registry::default();
+    let edit = json!({"schemaEntity": {"entityPath": "R.f1", "entityType": "sr_field"}, "tags": ["SECRET"]});
+    for name in ["schemaTagsToAdd", "schemaTagsToRemove"] {
+        assert_eq!(registry.register("a", &with(schema(1), &json!({name: []}))), (1, 1));
+        let body = with(schema(1), &json!({name: [edit]}));
+        assert!(registry.fails(42201, "POST /subjects/a/versions", &body).contains(name));
+    }
+}
