@@ -10,7 +10,7 @@ pub(crate) use parameters::{Parameters, Prefix};
 pub(crate) use route::{Route, Selector, SettingRoute, StaticRoute, SubjectRoute};
 
 use crate::error::{Error, Quoted, code};
-use crate::subject::context_name;
+use crate::subject::{context_name, is_qualified};
 
 /// Maximum size of a request's body.
 pub const BODY_BYTES_MAX: usize = 4 << 20;
@@ -51,6 +51,10 @@ impl Call {
         let (context, segments) = match segments.as_slice() {
             ["contexts", context, rest @ ..] if !rest.is_empty() => (Some(context_name(context)), rest),
             all => (None, all),
+        };
+        let context = match segments {
+            ["subjects", name, ..] if is_qualified(name) => Some(context_name(name)),
+            _ => context,
         };
         let parameters = Parameters::parse(query, context);
         match Route::parse(method, segments, parameters.context())? {

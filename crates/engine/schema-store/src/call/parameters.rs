@@ -9,7 +9,7 @@ use crate::subject::{ANY_CONTEXT_PREFIX, DEFAULT_CONTEXT, Subject};
 #[derive(Clone, Debug)]
 pub(crate) struct Parameters {
     pairs: Vec<(String, String)>,
-    /// The context of a path below `/contexts/NAME/`.
+    /// The context that the path names, as in `/contexts/NAME/` or `/subjects/:.NAME:SUBJECT`.
     context: Option<String>,
 }
 

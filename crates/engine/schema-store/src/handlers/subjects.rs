@@ -56,14 +56,47 @@ pub(super) fn get(
     selector: Selector,
     is_bare: bool,
 ) -> Result<Response, Error> {
-    let version = request.version(subject, selector, request.parameters.flag("deleted"));
+    let include_deleted = request.parameters.flag("deleted");
+    let foreign = in_other_context(request, subject, selector, include_deleted);
+    let subject = foreign.as_ref().unwrap_or(subject);
+    let version = request.version(subject, selector, include_deleted);
     request.access.require_version(subject, version.as_ref().ok().copied())?;
     let version = version?;
-    Ok(if is_bare {
+    let response = if is_bare {
         Response::ok(request.text(version).into_owned())
     } else {
         Response::ok(request.describe(version).finish())
-    })
+    };
+    // Another node may just have created the subject in the default context.
+    Ok(response.miss_if(foreign.is_some()))
+}
+
+/// Returns the subject in the first context that has the version, if the call names no context and the default one lacks the
+/// subject. A deserializer that found an id in another context asks for the schema's references in this way.
+///
+/// `latest` is not searched for, because producers would write with the schema of a context that they did not choose.
+fn in_other_context(
+    request: &Request<'_>,
+    subject: &Subject,
+    selector: Selector,
+    include_deleted: bool,
+) -> Option<Subject> {
+    let Selector::Number(number) = selector else { return None };
+    let (index, access) = (request.index, request.access);
+    if request.parameters.has_context()
+        || subject.context() != DEFAULT_CONTEXT
+        || index.latest(subject, true).is_some()
+    {
+        return None;
+    }
+    let version = request.state.contexts.keys().find_map(|context| {
+        index
+            .get(&Subject::new(context, subject.name()), number)
+            .filter(|it| include_deleted || !it.is_deleted)
+    })?;
+    // A denial must not reveal the context.
+    let is_readable = access.may_read(&version.subject) || access.first_referred([version]).is_some();
+    is_readable.then(|| version.subject.clone())
 }
 
 /// Lists the ids of the live versions that refer to a version.

@@ -193,3 +193,13 @@ fn a_null_mode_needs_the_permission_to_delete_the_mode() {
     assert_eq!(send(&mut registry, &[(AlterConfigs, Topic("t"))], "PUT /mode/t", &null).status, 403);
     assert_eq!(send(&mut registry, &[(AlterConfigs, Cluster)], "PUT /mode/t", &null).status, 200);
 }
+
+#[test]
+fn a_version_in_another_context_needs_a_permission_and_a_denial_does_not_name_the_context() {
+    let mut registry = Registry::default();
+    registry.register(":.prod:a", &referrer("A", &[]));
+    registry.register(":.prod:t-value", &referrer("B", &[("A", "a", 1)]));
+    let request = "GET /subjects/a/versions/1";
+    assert_eq!(send(&mut registry, &[(Read, Topic("t"))], request, &Value::Null).status, 200);
+    assert!(!message_of(40301, &send(&mut registry, &[], request, &Value::Null)).contains("prod"));
+}

@@ -264,3 +264,23 @@ fn messages_begin_with_confluents_phrases() {
         assert!(message.starts_with(start), "{request}: {message}");
     }
 }
+
+#[test]
+fn a_numbered_version_is_found_in_another_context_if_the_default_one_lacks_the_subject() {
+    let mut registry = Registry::default();
+    registry.register(":.prod:a", &schema(1));
+    registry.register(":.prod:a", &schema(2));
+    let response = registry.send("GET /subjects/a/versions/2?deleted=true", &Value::Null);
+    assert!(body_of(&response)["subject"] == ":.prod:a" && response.is_miss());
+    for path in [
+        "/subjects/a/versions/3",
+        "/subjects/a/versions/latest",
+        "/subjects/:.:a/versions/1",
+        "/contexts/:.:/subjects/a/versions/1",
+    ] {
+        registry.refuses(40401, &format!("GET {path}"));
+    }
+    registry.fails(40401, "POST /subjects/a", &schema(1));
+    registry.register("a", &schema(3));
+    registry.refuses(40402, "GET /subjects/a/versions/2");
+}
