@@ -99,7 +99,7 @@ fn in_other_context(
     is_readable.then(|| version.subject.clone())
 }
 
-/// Lists the ids of the live versions that refer to a version.
+/// Lists the ids of the versions that refer to a version.
 pub(super) fn referenced_by(
     request: &Request<'_>,
     subject: &Subject,
@@ -107,7 +107,9 @@ pub(super) fn referenced_by(
 ) -> Result<Response, Error> {
     request.access.require(Operation::Describe, subject)?;
     let referrers = request.index.referrers(request.version(subject, selector, true)?);
-    let listed = referrers.filter(|it| !it.is_deleted && request.access.may_describe(&it.subject));
+    let include_deleted = request.parameters.flag("deleted");
+    let listed = referrers
+        .filter(|it| (include_deleted || !it.is_deleted) && request.access.may_describe(&it.subject));
     request.list(listed.map(|it| it.id).collect::<BTreeSet<_>>().into_iter())
 }
 

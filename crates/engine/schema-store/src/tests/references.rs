@@ -47,6 +47,8 @@ fn referrers_block_deletion() {
     registry.refuses(42206, "DELETE /subjects/a/versions/1");
     registry.delete("/subjects/b");
     registry.delete("/subjects/a");
+    assert_eq!(registry.get("/subjects/a/versions/1/referencedby"), json!([]));
+    assert_eq!(registry.get("/subjects/a/versions/1/referencedby?deleted=true"), json!([2]));
     registry.refuses(42206, "DELETE /subjects/a?permanent=true");
     registry.refuses(42206, "DELETE /subjects/a/versions/1?permanent=true");
     // Entering IMPORT mode keeps the target too.
