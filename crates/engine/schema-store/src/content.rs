@@ -14,6 +14,7 @@ pub(crate) use rules::RuleSet;
 use crate::error::Error;
 use crate::json::{Members, Object, ToJson};
 use crate::memory;
+use crate::subject::{Subject, is_qualified};
 
 /// A schema as it is stored. Equal contents share an id.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -85,6 +86,15 @@ impl Content {
             .optional("metadata", extras.metadata.as_ref())
             .optional("ruleSet", extras.rule_set.as_ref())
             .with("schema", text)
+    }
+
+    /// Returns a copy in which the subject of each reference names its context. `context` is the referrer's.
+    pub(crate) fn with_qualified_references(&self, context: &str) -> Self {
+        let mut extras = self.extras().clone();
+        for reference in extras.references.iter_mut().filter(|it| !is_qualified(&it.subject)) {
+            reference.subject = Subject::new(context, &reference.subject).as_str().to_owned();
+        }
+        Self::new(self.format, self.text.clone(), extras)
     }
 
     /// Returns the approximate size in a response.

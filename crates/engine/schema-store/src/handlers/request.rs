@@ -8,7 +8,7 @@ use schema_formats::framing::SchemaId;
 
 use crate::access::Access;
 use crate::cache::Parsed;
-use crate::call::{Call, Parameters, Selector};
+use crate::call::{Call, Parameters, Route, Selector, SubjectRoute};
 use crate::context::Context;
 use crate::error::{Error, code};
 use crate::index::Index;
@@ -28,6 +28,8 @@ pub(super) struct Request<'a> {
     pub(super) parameters: &'a Parameters,
     pub(super) access: Access<'a>,
     pub(super) meter: Meter<'a>,
+    /// Whether the response names the context of each reference.
+    pub(super) qualifies_references: bool,
     body: &'a [u8],
 }
 
@@ -36,7 +38,11 @@ impl<'a> Request<'a> {
         let index = &state.index;
         let access = Access { index, permissions: context.permissions };
         let meter = Meter::new(state.limits, context.memory);
-        Self { state, index, parameters: &call.parameters, access, meter, body: &call.body }
+        let parameters = &call.parameters;
+        let qualifies_references =
+            matches!(call.route, Route::Schema { .. } | Route::Subject(_, SubjectRoute::GetVersion { .. }))
+                && parameters.text("referenceFormat") == Some("qualified");
+        Self { state, index, parameters, access, meter, qualifies_references, body: &call.body }
     }
 
     pub(super) fn body(&self) -> Result<Members<'a>, Error> {
@@ -121,7 +127,11 @@ impl<'a> Request<'a> {
 
     /// Adds the members from `guid` to `schema`.
     pub(super) fn with_schema(&self, object: Object, version: &Version) -> Object {
-        version.content().write(object.with("guid", &Guid(version.schema.guid)), &self.text(version))
+        let qualified = self
+            .qualifies_references
+            .then(|| version.content().with_qualified_references(version.subject.context()));
+        let content = qualified.as_ref().unwrap_or(version.content());
+        content.write(object.with("guid", &Guid(version.schema.guid)), &self.text(version))
     }
 
     /// Responds with the requested page of a list.

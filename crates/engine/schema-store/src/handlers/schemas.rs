@@ -142,7 +142,10 @@ pub(super) fn try_get(request: &Request<'_>, id: SchemaId, is_bare: bool) -> Opt
         Err(error) => return Some(error.into()),
     };
     let owner = holders.owner;
-    if owner.schema.bytes > CHEAP_BYTES_MAX || request.parameters.rendering(owner.format()).is_some() {
+    if owner.schema.bytes > CHEAP_BYTES_MAX
+        || request.qualifies_references
+        || request.parameters.rendering(owner.format()).is_some()
+    {
         return None;
     }
     let readable =

@@ -165,3 +165,17 @@ fn a_schema_with_references_is_found_with_their_types_written_in() {
     resolved["fields"][0]["type"]["fields"] = json!([{"name": "other", "type": "int"}]);
     registry.fails(40403, "POST /subjects/b", &json!({"schema": resolved.to_string()}));
 }
+
+#[test]
+fn references_name_their_context_on_request() {
+    let mut registry = Registry::default();
+    registry.register(":.prod:a", &referrer("A", &[]));
+    registry.register("b", &referrer("B", &[]));
+    registry.register(":.prod:c", &referrer("C", &[("A", "a", 1), ("B", ":.:b", 1)]));
+    for target in ["/schemas/ids/2?subject=:.prod:c&", "/subjects/:.prod:c/versions/1?"] {
+        let mut expected = registry.get(target);
+        assert_eq!(expected["references"][0]["subject"], "a");
+        expected["references"][0]["subject"] = json!(":.prod:a");
+        assert_eq!(registry.get(&format!("{target}referenceFormat=qualified")), expected);
+    }
+}
