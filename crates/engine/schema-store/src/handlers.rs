@@ -129,6 +129,7 @@ fn describe_server(route: StaticRoute, context: &Context<'_>) -> Response {
         StaticRoute::ServerVersion => {
             Object::new().with("version", context.version).with("commitId", "").finish()
         }
+        StaticRoute::Deployment => Object::new().with("attributes", &Vec::<String>::new()).finish(),
         // Confluent's serializers ask for a topic's associations first, and fall back to `TOPIC-value` if it has none.
         StaticRoute::Associations => b"[]".to_vec(),
     })

@@ -31,6 +31,7 @@ pub(crate) enum StaticRoute {
     Types,
     ClusterId,
     ServerVersion,
+    Deployment,
     Associations,
 }
 
@@ -81,6 +82,7 @@ impl Route {
             ("GET" | "POST", [""]) => Self::Static(StaticRoute::Root),
             ("GET", ["v1", "metadata", "id"]) => Self::Static(StaticRoute::ClusterId),
             ("GET", ["v1", "metadata", "version"]) => Self::Static(StaticRoute::ServerVersion),
+            ("GET", ["v1", "metadata", "deployment"]) => Self::Static(StaticRoute::Deployment),
             ("GET", ["associations", "resources", _, _] | ["associations", "resources" | "subjects", _]) => {
                 Self::Static(StaticRoute::Associations)
             }

@@ -13,6 +13,7 @@ fn server_information_and_associations_need_no_state() {
         ("/schemas/types", json!(["JSON", "PROTOBUF", "AVRO"])),
         ("/v1/metadata/id", json!({"scope": {"path": [], "clusters": clusters}})),
         ("/v1/metadata/version", json!({"version": "1.2.3", "commitId": ""})),
+        ("/v1/metadata/deployment", json!({"attributes": []})),
         ("/associations/resources/-/orders?resourceType=topic&associationType=value", json!([])),
         ("/contexts/.prod/associations/resources/-/orders", json!([])),
     ] {
