@@ -54,12 +54,13 @@ impl Parameters {
         }
     }
 
-    /// Applies `offset` and `limit`. A negative limit means none.
+    /// Applies `offset` and `limit`. A limit of 0 or less means none.
     pub(crate) fn page<I: Iterator>(
         &self,
         items: I,
     ) -> Result<impl Iterator<Item = I::Item> + use<I>, Error> {
-        Ok(items.skip(self.count("offset")?.unwrap_or(0)).take(self.count("limit")?.unwrap_or(usize::MAX)))
+        let limit = self.count("limit")?.filter(|limit| *limit > 0);
+        Ok(items.skip(self.count("offset")?.unwrap_or(0)).take(limit.unwrap_or(usize::MAX)))
     }
 
     fn count(&self, name: &'static str) -> Result<Option<usize>, Error> {

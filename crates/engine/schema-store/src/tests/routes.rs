@@ -131,6 +131,7 @@ fn lists_are_filtered_and_paged() {
         ("/subjects", json!(["ab", "b", ":.prod:ad"])),
         ("/subjects?deleted=TRUE&offset=1&limit=2", json!(["ac", "b"])),
         ("/subjects?deletedOnly=true&limit=-1", json!(["ac"])),
+        ("/subjects?offset=1&limit=0", json!(["b", ":.prod:ad"])),
         ("/subjects?subjectPrefix=a", json!(["ab"])),
         ("/subjects?subjectPrefix=%3A*%3Aa", json!(["ab", ":.prod:ad"])),
         ("/subjects?subjectPrefix=:.prod:", json!([":.prod:ad"])),
