@@ -285,7 +285,13 @@ impl Log {
     pub(crate) fn adopt_history(&mut self, original: &Self) {
         self.log_start_offset = self.log_start_offset.max(original.log_start_offset).min(self.log_end_offset);
         self.gaps.allow_gaps(original.gap_limits().contiguous_from);
-        self.epochs.replace(original.epochs.clone());
+        // An original that has lost its first segment meanwhile may know fewer epochs than the copy.
+        let mut epochs: LeaderEpochCache = self.epochs.clone();
+        let known_from = original.epochs.entries().first().map_or(Offset(0), |first| first.start_offset);
+        epochs.truncate_from_end(known_from);
+        original.epochs.entries().iter().for_each(|entry| _ = epochs.assign(entry.epoch, entry.start_offset));
+        epochs.truncate_from_start(original.earliest_offset());
+        self.epochs.replace(epochs);
     }
 
     /// Takes over from the log that this one has replaced: its start, its tiering state, and its producers, which may include those of

@@ -185,9 +185,7 @@ impl View<'_> {
 
     fn check_epochs(&self, found: &[Record]) {
         let log = self.log.lock().unwrap();
-        // A moved log takes the original's epochs. If those were rebuilt after a compaction, the copy may have older records.
-        let first_known = log.epochs().entries().first().filter(|_| self.rules.has_compacted());
-        let start = log.log_start_offset().max(first_known.map_or(Offset(0), |it| it.start_offset));
+        let start = log.log_start_offset();
         let mut previous: Option<(LeaderEpoch, i64)> = None;
         for record in found.iter().filter(|it| it.offset >= start.0) {
             let epoch = LeaderEpoch(self.list.holding(record.offset).leader_epoch);

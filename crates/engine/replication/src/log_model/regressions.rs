@@ -577,3 +577,37 @@ fn a_replica_that_has_copied_old_batches_knows_them_after_a_restart() {
     ];
     run(Topic { policy: Delete, timestamps: Missing, segment_bytes: 200 }, &steps);
 }
+
+#[test]
+fn a_follower_that_was_killed_while_it_started_after_the_remote_segments_keeps_its_next_records() {
+    for changes in 20..30 {
+        let steps = [
+            write(3, true, 218),
+            Set(SegmentBytes(200)),
+            write(4, false, 102),
+            write(1, true, 229),
+            Commit { alone: true },
+            Upload,
+            Retention(Leader),
+            Compaction(Follower),
+            StopWithin(Follower, Kill, changes),
+            Settle,
+            Restart(Follower, PowerCut(16)),
+        ];
+        run(Topic { policy: Tiered, timestamps: Unordered, segment_bytes: 400 }, &steps);
+    }
+}
+
+#[test]
+fn a_moved_log_keeps_the_epochs_of_a_segment_that_its_original_has_lost() {
+    let steps = [
+        write(0, true, 250),
+        Misread(Leader, 125, 2),
+        Compaction(Leader),
+        Copy(Leader),
+        write(1, false, 157),
+        Damage { role: Leader, stop: Some(Kill), file: 648, harm: SegmentRemoved },
+        Move(Leader),
+    ];
+    run(Topic { policy: Delete, timestamps: Ordered, segment_bytes: 1000 }, &steps);
+}

@@ -430,6 +430,17 @@ impl Log {
         self.gaps.restart(self.earliest_offset()..self.log_start_offset);
     }
 
+    /// Notes the gap again if the process died after [`Self::restart_after_remote_log`], but before the recovery point was raised past it.
+    /// Returns whether it did. Without that checkpoint, a power cut would discard whatever is appended next.
+    pub(crate) fn resume_restart_after_remote_log(&mut self) -> bool {
+        let start = self.log_start_offset;
+        let is_unfinished = self.earliest_offset().max(self.recovery_point()) < start && start == self.log_end_offset;
+        if is_unfinished {
+            self.note_remote_gap();
+        }
+        is_unfinished
+    }
+
     /// Truncates to an offset below the local log start offset, and returns the new log end offset. No local snapshot has the
     /// producers there, so the log restarts without any record. Its leader then supplies the beginning.
     pub(crate) fn truncate_before_start(&mut self, offset: Offset) -> Result<Offset, StorageError> {

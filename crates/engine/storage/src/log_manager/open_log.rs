@@ -88,7 +88,8 @@ impl LogManager {
         }
         // The next checkpoint must cover these gaps: after a power cut, recovery ends a log at the first gap above its recovery point.
         let has_old_gaps = facts.recovery_point.is_none() && log.has_pending_gaps();
-        if !is_own || has_old_gaps || report.is_rebuilt {
+        let has_remote_gap = log.resume_restart_after_remote_log();
+        if !is_own || has_old_gaps || has_remote_gap || report.is_rebuilt {
             log.sync().map_err(failed)?;
         }
         let end = log.log_end_offset();
