@@ -7,7 +7,7 @@ use std::io::IoSlice;
 use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
-use model::{Batches, Offset};
+use model::{BatchHeader, Batches, Offset};
 use storage::checkpoint::{
     CLEANER_OFFSET_CHECKPOINT, RECOVERY_POINT_CHECKPOINT, REPLICATION_OFFSET_CHECKPOINT, load_offsets,
 };
@@ -303,7 +303,7 @@ fn is_detectable(fs: &SimFs, path: &Path, harm: Harm, recovery_point: i64) -> bo
 }
 
 /// Returns whether a flipped bit makes an entry of a time index name another batch with the same largest timestamp. A lookup checks
-/// an entry only against its batch.
+/// an entry only against its batch. In the active segment, that batch may be one of the next to be written.
 fn names_equal_batch(fs: &SimFs, path: &Path, mut index: Vec<u8>, (position, mask): (usize, u8)) -> bool {
     index[position] ^= mask;
     let (entry, log_path) = (index.chunks_exact(12).nth(position / 12), path.with_extension("log"));
@@ -312,8 +312,15 @@ fn names_equal_batch(fs: &SimFs, path: &Path, mut index: Vec<u8>, (position, mas
     let base_offset: i64 = path.file_stem().unwrap().to_str().unwrap().parse().unwrap();
     let offset = Offset(base_offset + i64::from(u32::from_be_bytes(entry[8..].try_into().unwrap())));
     let log = read_file(fs, &log_path);
-    let mut headers = Batches::new(&log).map_while(Result::ok).map(|(header, _)| header);
-    headers.any(|it| (it.base_offset..it.next_offset()).contains(&offset) && it.max_timestamp == timestamp)
+    let headers: Vec<_> = Batches::new(&log).map_while(Result::ok).map(|(header, _)| header).collect();
+    let names = fs.read_dir(path.parent().unwrap()).unwrap();
+    let newest = names.iter().filter(|name| name.ends_with(".log")).max();
+    let is_active = newest.is_some_and(|name| log_path.ends_with(name));
+    let is_unwritten = headers.last().is_some_and(|last| last.next_offset() <= offset);
+    let is_equal = |it: &BatchHeader| {
+        (it.base_offset..it.next_offset()).contains(&offset) && it.max_timestamp == timestamp
+    };
+    is_active && is_unwritten && position % 12 == 11 || headers.iter().any(is_equal)
 }
 
 fn read_file(fs: &SimFs, path: &Path) -> Vec<u8> {
