@@ -138,7 +138,7 @@ fn a_query_needs_the_permission_to_read() {
 
 #[test]
 fn records_without_a_schema_id_are_decoded_with_a_format() {
-    let fixture = Fixture::new(&[]);
+    let fixture = Fixture::new(&["ottla.registry.listener=127.0.0.1:0"]);
     fixture.stdout_of(&["topic", "create", "counts", "-n", "1"]);
     let schema = r#"{"type": "record", "name": "Count", "fields": [{"name": "total", "type": "long"}]}"#;
     fixture.tool(&["schema", "register", "shared", "-", "--type", "avro"]).stdin(schema).succeeds();

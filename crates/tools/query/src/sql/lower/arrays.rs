@@ -24,8 +24,9 @@ impl<'a> Lowering<'a> {
         arguments: &[&'a ast::Expr],
         scope: Scope,
     ) -> Result<Expr, String> {
-        let wrong =
-            || format!("{name}() takes an array and a lambda with one parameter, such as x -> x.price > 10");
+        let wrong = || {
+            format!("{name}() takes an array and a lambda with one parameter, such as lambda x: x.price > 10")
+        };
         let [array, ast::Expr::Lambda(lambda)] = arguments else { return Err(wrong()) };
         let [parameter] = &lambda.params[..] else { return Err(wrong()) };
         let array = self.lower(array, scope)?;
