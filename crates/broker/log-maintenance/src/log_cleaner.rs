@@ -244,7 +244,7 @@ impl LogCleaning {
             end_offset = cleaned.end_offset.0,
             bytes_read = stats.map_bytes_read + stats.bytes_read,
             bytes_before = stats.bytes_read,
-            bytes_after = stats.bytes_written,
+            bytes_after = stats.bytes_written + stats.bytes_left_in_place,
             keys = stats.map_keys,
             took_ms,
             "log compacted"

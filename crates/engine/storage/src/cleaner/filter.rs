@@ -203,9 +203,11 @@ impl<'a> Filter<'a> {
             self.note_tombstones(header, records, horizon, new_horizon);
         }
         if kept == 0 {
-            let is_needed = keep_header || self.is_last_of_producer(header);
-            let empty = is_needed.then(|| empty_batch(header, &mut output.out));
-            return Ok(empty.map_or(Decision::Removed, Decision::Rewritten));
+            if !keep_header && !self.is_last_of_producer(header) {
+                return Ok(Decision::Removed);
+            }
+            let empty = empty_batch(header, &mut output.out);
+            return Ok(if output.out == batch { Decision::Unchanged } else { Decision::Rewritten(empty) });
         }
         if kept == records.len() && !needs_horizon {
             return Ok(Decision::Unchanged);

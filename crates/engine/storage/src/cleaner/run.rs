@@ -1,9 +1,11 @@
 //! One compaction run on one log.
+//!
+//! Segments that fit into one are merged. A segment that is merged with no other, and loses nothing, stays as it is.
 
 mod key_scan;
 
 use log_config::{LogConfig, TopicCompression};
-use model::{Millis, Offset, clamp};
+use model::{BatchHeader, Millis, Offset, clamp};
 
 use super::batch_reader::{BatchReader, Window};
 use super::filter::{Filter, FilterRules, Verdict};
@@ -12,6 +14,7 @@ use super::output::Output;
 use super::swap::{end_of, swap};
 use super::transactions::Transactions;
 use super::{CleanError, Pace};
+use crate::gaps::OffsetCheck;
 use crate::location::CLEANED_SUFFIX;
 use crate::log::{Candidate, CleaningPlan, PendingDeletion, SealedFile, SegmentShape};
 use crate::log_manager::{LogManager, ManagedLog};
@@ -26,6 +29,8 @@ pub struct RunStats {
     pub map_utilization: f64,
     pub bytes_read: u64,
     pub bytes_written: u64,
+    /// The size of the segments that needed no rewrite.
+    pub bytes_left_in_place: u64,
     pub records_read: u64,
     pub records_kept: u64,
     pub records_without_key: u64,
@@ -46,6 +51,12 @@ pub(super) struct RunOutcome {
     /// The log is compacted up to this offset.
     pub(super) end_offset: Offset,
     pub(super) stats: RunStats,
+}
+
+/// The first batch of a segment that calls for a rewrite. The filter has seen it and all before it, and must not see them again.
+struct FirstChange {
+    base_offset: Offset,
+    replacement: Option<(BatchHeader, Vec<u8>)>,
 }
 
 /// A run in progress.
@@ -131,8 +142,17 @@ impl<'a> Run<'a> {
         let location = self.log.lock()?.location().staged(CLEANED_SUFFIX);
         let interval = config.index_interval_bytes;
         self.log.lock()?.allow_compaction(first.base_offset, end_of(group))?;
+        let mut first_change = None;
+        if let [segment] = group {
+            first_change = self.find_first_change(segment, filter)?;
+            if first_change.is_none() {
+                // The segment's own transaction index has these entries.
+                filter.transactions.take_kept();
+                return Ok(());
+            }
+        }
         let mut output = Output::create(&location, first.base_offset, interval, self.now, self.pace)?;
-        if let Err(error) = self.write_group(group, filter, &mut output) {
+        if let Err(error) = self.write_group(group, first_change.as_ref(), filter, &mut output) {
             output.discard();
             return Err(error);
         }
@@ -144,9 +164,43 @@ impl<'a> Run<'a> {
         Ok(())
     }
 
+    /// Filters the segment's batches until one changes.
+    fn find_first_change(
+        &mut self,
+        segment: &SegmentShape,
+        filter: &mut Filter<'_>,
+    ) -> Result<Option<FirstChange>, CleanError> {
+        let last_batch = self.last_batch_of(std::slice::from_ref(segment))?;
+        let sealed = self.sealed(segment)?;
+        let has_gap_index = sealed.extent.offset_check.as_ref().is_some_and(OffsetCheck::is_current);
+        let mut reader = BatchReader::new(&sealed, &mut self.window, self.pace);
+        let mut end = segment.base_offset;
+        while let Some((header, batch)) = reader.next()? {
+            if self.pace.is_stopping() {
+                return Err(CleanError::Stopping);
+            }
+            let replacement = match filter.filter(&header, batch, header.base_offset == last_batch) {
+                Ok(Verdict::Unchanged) if has_gap_index || header.base_offset == end => {
+                    end = header.next_offset();
+                    continue;
+                }
+                // A follower that copied these gaps gets its gap index from the rewrite.
+                Ok(Verdict::Unchanged) => Some((header, batch.to_vec())),
+                Ok(Verdict::Rewritten(header, batch)) => Some((header, batch.to_vec())),
+                Ok(Verdict::Removed) => None,
+                Err(reason) => return Err(reader.corrupt_before(&header, reason).into()),
+            };
+            return Ok(Some(FirstChange { base_offset: header.base_offset, replacement }));
+        }
+        self.stats.bytes_read += segment.bytes;
+        self.stats.bytes_left_in_place += segment.bytes;
+        Ok(None)
+    }
+
     fn write_group(
         &mut self,
         group: &[SegmentShape],
+        first_change: Option<&FirstChange>,
         filter: &mut Filter<'_>,
         output: &mut Output<'_>,
     ) -> Result<(), CleanError> {
@@ -159,6 +213,14 @@ impl<'a> Run<'a> {
                     return Err(CleanError::Stopping);
                 }
                 self.stats.bytes_read += header.size() as u64;
+                if let Some(change) = first_change.filter(|change| header.base_offset <= change.base_offset) {
+                    if header.base_offset < change.base_offset {
+                        output.push(&header, batch)?;
+                    } else if let Some((header, batch)) = &change.replacement {
+                        output.push(header, batch)?;
+                    }
+                    continue;
+                }
                 // Always keep the group's last batch: recovery uses the new segment's end offset to find the
                 // segments that it replaces.
                 let keep_header = header.base_offset == last_batch;

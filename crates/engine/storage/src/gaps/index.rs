@@ -83,6 +83,11 @@ pub(crate) struct OffsetCheck {
 }
 
 impl OffsetCheck {
+    /// Returns whether the segment has a gap index that was written for it.
+    pub(crate) fn is_current(&self) -> bool {
+        self.index.0.last().ok().flatten() == Some(GapEntry::trailer(self.segment_bytes, self.end_offset))
+    }
+
     /// Fails if the batch at `position` was written with another base offset.
     pub(crate) fn check(&self, position: u64, header: &BatchHeader) -> Result<(), String> {
         let entries = &self.index.0;
@@ -92,7 +97,7 @@ impl OffsetCheck {
         let has_moved = u64::from(entry.position) == position
             && entry.offset != low_bits(header.base_offset)
             && entry == GapEntry::new(entry.position, entry.offset, header.crc)
-            && entries.last().ok().flatten() == Some(GapEntry::trailer(self.segment_bytes, self.end_offset));
+            && self.is_current();
         if has_moved {
             return Err(format!("base offset {} differs from the one in the gap index", header.base_offset));
         }

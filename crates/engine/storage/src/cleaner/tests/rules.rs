@@ -352,3 +352,62 @@ fn a_run_removes_nothing_once_the_settings_forbid_it() {
         assert!(world.clean().is_some());
     }
 }
+
+/// Writes two batches of three keys each, from `first_key` on. They fill a segment of [`with_full_segments`].
+fn fill_segment(world: &mut World, first_key: u8) {
+    for key in [first_key, first_key + 3] {
+        world.write(&[key, key + 1, key + 2].map(|key| (key, Some(u32::from(key)))), Compression::None);
+    }
+}
+
+/// Returns a log of distinct keys, whose segments are too large to be merged.
+fn with_full_segments() -> World {
+    let mut world = World::new(LogConfig { segment_bytes: 250, ..compacted() });
+    for first_key in [0, 10, 20, 30] {
+        fill_segment(&mut world, first_key);
+    }
+    world
+}
+
+#[test]
+fn only_a_segment_that_loses_a_record_is_rewritten() {
+    let mut world = with_full_segments();
+    let first_run = world.clean().unwrap().stats;
+    assert_eq!((first_run.bytes_written, first_run.bytes_left_in_place), (0, 3 * 202));
+
+    // This repeats key 15, which is the last of the second segment.
+    world.write(&[(15, Some(1)), (41, Some(2)), (42, Some(3))], Compression::None);
+    fill_segment(&mut world, 50);
+    let second_run = world.clean().unwrap().stats;
+    assert_eq!(second_run.records_read - second_run.records_kept, 1);
+    assert_eq!(second_run.bytes_written, 202 - 16);
+    assert_eq!(second_run.bytes_left_in_place, second_run.bytes_read - 202);
+    world.check();
+}
+
+#[test]
+fn a_tombstone_in_a_segment_that_stays_is_removed_on_time() {
+    let mut world = with_full_segments();
+    let tombstone = world.write(&[(40, None), (41, Some(1)), (42, Some(2))], Compression::None);
+    fill_segment(&mut world, 50);
+    assert!(world.clean().unwrap().stats.bytes_written > 0, "the tombstone gets its horizon");
+    fill_segment(&mut world, 60);
+    assert_eq!(world.clean().unwrap().stats.bytes_written, 0);
+    assert!(offsets(&world).contains(&tombstone.0));
+
+    let with_deadline = LogConfig { max_compaction_lag_ms: 1, ..world.config.clone() };
+    world.log.lock().unwrap().update_config(with_deadline);
+    world.pass(1_001);
+    world.clean().unwrap();
+    assert!(!offsets(&world).contains(&tombstone.0));
+    world.check();
+}
+
+#[test]
+fn small_segments_are_merged_although_they_lose_nothing() {
+    let mut world = with_full_segments();
+    world.log.lock().unwrap().update_config(compacted());
+    let stats = world.clean().unwrap().stats;
+    assert_eq!((stats.bytes_written, stats.bytes_left_in_place), (3 * 202, 0));
+    assert_eq!(world.log.lock().unwrap().segment_count(), 2);
+}
