@@ -29,7 +29,7 @@ pub struct Cli {
 enum Command {
     /// Measure the floor, Ottla and Apache Kafka in turn and print a table
     Compare(Compare),
-    /// Count system calls, sleeps and allocations per produce request; needs perf and root
+    /// Count system calls, sleeps, allocations and page faults per produce request; needs perf and root
     Counts(counts::Counts),
     /// Run the floor server on a free loopback port until killed
     Floor(Floor),

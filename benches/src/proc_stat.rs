@@ -27,6 +27,16 @@ pub fn cpu_time(pid: u32) -> anyhow::Result<Duration> {
     Ok(ticks_to_duration(ticks, rustix::param::clock_ticks_per_second()))
 }
 
+/// Returns the page faults of the process that needed no disk, such as for memory that it touches for the first time.
+///
+/// # Errors
+/// When the process is gone.
+pub fn minor_faults(pid: u32) -> anyhow::Result<u64> {
+    let path = format!("/proc/{pid}/stat");
+    let stat = fs::read_to_string(&path).with_context(|| format!("reading {path}"))?;
+    stat_field(&stat, 10).with_context(|| format!("failed to parse {path}"))
+}
+
 /// # Errors
 /// When the process is gone.
 pub fn memory(pid: u32) -> anyhow::Result<Memory> {
@@ -144,12 +154,15 @@ fn parse_state(stat: &str) -> Option<&str> {
     stat.rsplit_once(')')?.1.split_ascii_whitespace().next()
 }
 
-/// Fields 14 and 15. The second field is the program's name in parentheses and may hold anything, so count from its end.
-fn parse_cpu_ticks(stat: &str) -> Option<u64> {
+/// Returns a numeric field, counted from 1. The second is the program's name in parentheses and may hold anything, so count from its end.
+fn stat_field(stat: &str, number: usize) -> Option<u64> {
     let (_, rest) = stat.rsplit_once(')')?;
-    let mut fields = rest.split_ascii_whitespace().skip(11);
-    let user: u64 = fields.next()?.parse().ok()?;
-    let system: u64 = fields.next()?.parse().ok()?;
+    rest.split_ascii_whitespace().nth(number - 3)?.parse().ok()
+}
+
+fn parse_cpu_ticks(stat: &str) -> Option<u64> {
+    let user = stat_field(stat, 14)?;
+    let system = stat_field(stat, 15)?;
     user.checked_add(system)
 }
 

@@ -1,4 +1,4 @@
-//! Counts Ottla's system calls, sleeps and allocations per produce request. Unlike times, these counts depend
+//! Counts Ottla's system calls, sleeps, allocations and page faults per produce request. Unlike times, these counts depend
 //! little on the machine's other load.
 
 use std::collections::BTreeMap;
@@ -65,6 +65,8 @@ struct Measurement {
     threads: WorkByThread,
     /// The number of allocations and their bytes, by node.
     allocations: Vec<[u64; 2]>,
+    /// The minor page faults of all nodes.
+    page_faults: u64,
 }
 
 impl Counts {
@@ -106,8 +108,11 @@ fn measure(cluster: &ClusterServers, topic: &str, options: &str) -> anyhow::Resu
     let command = traced(&measure::generator(cluster, &options)?, &pids, &trace);
     let threads_before = pids.iter().map(|pid| proc_stat::threads(*pid)).collect::<Result<Vec<_>, _>>()?;
     let allocated_before = allocations(cluster)?;
+    let count_faults = || pids.iter().map(|pid| proc_stat::minor_faults(*pid)).sum::<anyhow::Result<u64>>();
+    let faults_before = count_faults()?;
     let report =
         measure::run_generator(command).context("failed to trace the load; it needs perf and root")?;
+    let page_faults = count_faults()? - faults_before;
     let allocated = allocations(cluster)?.into_iter().zip(allocated_before);
     let allocations = allocated.map(|(now, before)| [now[0] - before[0], now[1] - before[1]]).collect();
     let mut threads = WorkByThread::new();
@@ -124,7 +129,7 @@ fn measure(cluster: &ClusterServers, topic: &str, options: &str) -> anyhow::Resu
     admin::delete_topic(cluster.address(1), topic)?;
     // The next load must not count the removal of this topic's files.
     std::thread::sleep(Duration::from_millis(1500));
-    Ok(Measurement { report, threads, allocations })
+    Ok(Measurement { report, threads, allocations, page_faults })
 }
 
 /// Returns a command that records the system calls of `pids` while `load` runs.
@@ -228,6 +233,7 @@ impl Measurement {
             total(1),
             by_node.join(", ")
         );
+        println!("Page faults: {:.2}.", each(self.page_faults));
         let disk = ["disk_writes_per_request", "disk_flushes_per_request", "disk_bytes_per_byte"];
         if let [Some(writes), Some(flushes), Some(bytes)] = disk.map(|key| self.report.get(key)) {
             println!("Disk: {writes:.2} writes, {flushes:.2} cache flushes, {bytes:.1} bytes per byte.");

@@ -1,7 +1,7 @@
-//! Reused receive buffers.
+//! Reused buffers, for received frames and the parts of uploads.
 //!
-//! Touching fresh memory for the first time costs as much as the whole produce path, so frames are read into
-//! buffers that return to a pool when the last slice of the frame is dropped. The pool is bounded and frees
+//! Touching fresh memory for the first time costs as much as the whole produce path, so a buffer
+//! returns to a pool when its last slice is dropped. The pool is bounded and frees
 //! buffers that go unused. An idle connection holds no buffer.
 
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
@@ -22,7 +22,7 @@ struct Class {
 
 /// Buffers by size class. A batch of 64 KiB, 256 KiB or 1 MiB fits its class together with the enclosing
 /// request. The two largest classes are for follower fetches of several partitions, which are limited to 10
-/// MiB by default.
+/// MiB by default, and for upload parts.
 #[derive(Debug)]
 pub struct BufferPool {
     classes: [Class; 6],
@@ -70,6 +70,11 @@ impl BufferPool {
     pub fn take(self: &Arc<Self>, len: usize) -> PooledBuffer {
         let bytes = self.kept(len).unwrap_or_else(|| self.reuse_or_allocate(len.min(Self::PREPARED_MAX)));
         PooledBuffer { bytes, pool: Arc::clone(self) }
+    }
+
+    /// Like [`Self::take`], for a length that no peer has chosen. The buffer always holds `len` bytes.
+    pub fn take_whole(self: &Arc<Self>, len: usize) -> PooledBuffer {
+        PooledBuffer { bytes: self.reuse_or_allocate(len), pool: Arc::clone(self) }
     }
 
     /// Frees the buffers of the size classes that were not used since the last call. Call this every few
@@ -185,6 +190,13 @@ mod tests {
         assert_eq!(&part[..], b"bc");
         drop(part);
         assert_eq!(pool.classes[0].free.lock().len(), 1);
+    }
+
+    #[test]
+    fn the_next_upload_part_reuses_the_buffer_of_the_last() {
+        let pool = Arc::new(BufferPool::new());
+        pool.take_whole(8 << 20).bytes_mut()[(8 << 20) - 1] = 7;
+        assert_eq!(pool.take_whole(8 << 20).bytes_mut()[(8 << 20) - 1], 7);
     }
 
     #[test]

@@ -239,8 +239,9 @@ const NEW_MS: u64 = 5_000;
 const FILL_BYTES: usize = 128 << 10;
 /// Size of one read. It covers several small batches, or little more than the header of a large one.
 const CHUNK_BYTES: usize = 2048;
-/// Size of one read in a long run of small batches.
-const LONG_CHUNK_BYTES: usize = 64 << 10;
+/// Size of one read in a long run of small batches. It doubles from the first to the second, because many scans end early.
+const LONG_CHUNK_BYTES_MIN: usize = 8 << 10;
+const LONG_CHUNK_BYTES_MAX: usize = 64 << 10;
 /// After this many adjacent chunks, the scan switches to long chunks.
 const CHUNKS_IN_A_ROW: u32 = 4;
 /// After this many jumps over large batches, headers are read: mapping the pages between them costs more than it saves.
@@ -344,7 +345,8 @@ impl<'a> HeaderScan<'a> {
 
     fn read_chunk(&mut self) -> Result<(), StorageError> {
         let is_long = self.is_long || self.in_a_row >= CHUNKS_IN_A_ROW;
-        self.long_chunk.resize(if is_long { LONG_CHUNK_BYTES } else { 0 }, 0);
+        let doubled = (2 * self.long_chunk.len()).clamp(LONG_CHUNK_BYTES_MIN, LONG_CHUNK_BYTES_MAX);
+        self.long_chunk.resize(if is_long { doubled } else { 0 }, 0);
         let chunk = if self.long_chunk.is_empty() { &mut self.chunk[..] } else { &mut self.long_chunk };
         let wanted = clamp::size(self.end - self.position).min(chunk.len());
         let chunk = chunk.get_mut(..wanted).unwrap_or_default();

@@ -24,6 +24,10 @@ use super::{Compression, CompressionError};
 const MAGIC: u32 = 0x184d_2204;
 /// Maximum number of output bytes per byte of a compressed block.
 const RATIO_MAX: usize = 255;
+/// A block does not state its decompressed size. It first gets this much room, or [`GROWTH`] times its own size.
+const FIRST_TRY_BYTES: usize = 64 << 10;
+/// The factor by which that room grows while it is too small.
+const GROWTH: usize = 8;
 
 pub(super) fn decompress(input: &[u8], output: &mut Output<'_>) -> Result<(), CompressionError> {
     let mut input = Input { rest: input };
@@ -76,14 +80,21 @@ fn decompress_block(
     let filled = output.bytes.len();
     let size_max = block_bytes_max.min(block.len() * RATIO_MAX);
     let room = output.room();
-    output.bytes.resize(filled + size_max.min(room), 0);
-    let written = decompress_into(block, &mut output.bytes[filled..]);
-    match written {
-        Ok(written) => output.bytes.truncate(filled + written),
-        Err(DecompressError::OutputTooSmall { .. }) if room < size_max => return Err(output.too_large()),
-        Err(error) => return Err(output.corrupt(&error)),
+    let limit = size_max.min(room);
+    // Go's clients declare blocks of 4 MiB for any batch, and clearing that much costs more than decompressing.
+    let mut size = limit.min(FIRST_TRY_BYTES.max(block.len() * GROWTH));
+    loop {
+        output.bytes.resize(filled + size, 0);
+        match decompress_into(block, &mut output.bytes[filled..]) {
+            Ok(written) => {
+                output.bytes.truncate(filled + written);
+                return Ok(());
+            }
+            Err(DecompressError::OutputTooSmall { .. }) if size < limit => size = limit.min(size * GROWTH),
+            Err(DecompressError::OutputTooSmall { .. }) if room < size_max => return Err(output.too_large()),
+            Err(error) => return Err(output.corrupt(&error)),
+        }
     }
-    Ok(())
 }
 
 /// The options declared in a frame's header.

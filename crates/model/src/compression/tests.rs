@@ -153,3 +153,28 @@ fn the_size_of_a_zstd_frame_is_estimated_from_its_headers() {
         }
     }
 }
+
+/// Compresses as Go's clients do, which declare blocks of 4 MiB.
+fn lz4_with_large_blocks(input: &[u8]) -> Vec<u8> {
+    use lz4_flex::frame::{BlockSize, FrameEncoder, FrameInfo};
+    let info = FrameInfo::new().block_size(BlockSize::Max4MB);
+    let mut encoder = FrameEncoder::with_frame_info(info, Vec::new());
+    std::io::Write::write_all(&mut encoder, input).unwrap();
+    encoder.finish().unwrap()
+}
+
+#[test]
+fn an_lz4_block_gets_room_by_its_own_size() {
+    let mut out = Vec::new();
+    decompress(Compression::Lz4, &lz4_with_large_blocks(&text(16 << 10)), 8 << 20, &mut out).unwrap();
+    assert_eq!(out, text(16 << 10));
+    assert!(out.capacity() <= 64 << 10, "{}", out.capacity());
+
+    let zeros = vec![0; 3 << 20];
+    let compressed = lz4_with_large_blocks(&zeros);
+    decompress(Compression::Lz4, &compressed, zeros.len(), &mut out).unwrap();
+    assert_eq!(out, zeros);
+    let limit_bytes = zeros.len() - 1;
+    let error = decompress(Compression::Lz4, &compressed, limit_bytes, &mut out);
+    assert_eq!(error, Err(CompressionError::TooLarge { limit_bytes }));
+}

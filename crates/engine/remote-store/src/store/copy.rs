@@ -1,5 +1,6 @@
 //! Uploads segments in parts, and deletes them.
 
+use std::io;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -7,11 +8,12 @@ use model::clamp;
 use object_store::path::Path;
 use object_store::{MultipartUpload, PutPayload};
 use storage::fs::File;
-use storage::fs::mapped_reads::append_to;
+use storage::fs::mapped_reads::copy_at;
 use storage::fs::serving::allow_blocking;
 use supervisor::Task;
 use tokio::runtime::Handle;
 use tokio::task::{JoinError, JoinSet};
+use transport::buffer::BufferPool;
 
 use super::names::{INDEXES, LOG};
 use super::{Inner, LogState, RemoteStore, SegmentFiles};
@@ -191,11 +193,9 @@ impl Copying<'_> {
         }
         let log = Arc::clone(&self.log);
         let read = allow_blocking(move || {
-            // The store's client keeps a part for retries, so it gets a copy and not the map.
-            let mut bytes = Vec::new();
-            append_to(&*log, position, len, &mut bytes).map_err(|error| error.to_string())?;
+            let bytes = read_part(&*log, position, len).map_err(|error| error.to_string())?;
             walk.take(&bytes)?;
-            Ok((walk, bytes.into()))
+            Ok((walk, bytes))
         });
         let read = Task::isolated("remote-upload").spawn_blocking(read).await;
         read.unwrap_or_else(|error| Err(error.to_string())).map_err(|reason| self.unusable(reason))
@@ -204,6 +204,18 @@ impl Copying<'_> {
     fn unusable(&self, reason: String) -> RemoteError {
         RemoteError::Local { object: self.path.to_string(), reason }
     }
+}
+
+/// The store's client keeps a part for retries, so it gets a copy and not the map.
+fn read_part(log: &dyn File, position: u64, len: usize) -> io::Result<Bytes> {
+    let mut buffer = BufferPool::shared().take_whole(len);
+    let part = buffer.bytes_mut().get_mut(..len).unwrap_or_default();
+    for (at, piece) in (position..).step_by(PIECE_BYTES).zip(part.chunks_mut(PIECE_BYTES)) {
+        if copy_at(log, piece, at)? < piece.len() {
+            return Err(io::ErrorKind::UnexpectedEof.into());
+        }
+    }
+    Ok(buffer.freeze(len))
 }
 
 fn in_pieces(bytes: &Bytes) -> PutPayload {

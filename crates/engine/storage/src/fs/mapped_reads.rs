@@ -52,7 +52,7 @@ pub(crate) fn try_copy(file: &dyn File, buffer: &mut [u8], at: u64) -> bool {
 ///
 /// # Errors
 /// The error of the read.
-pub(crate) fn copy_at(file: &dyn File, buffer: &mut [u8], at: u64) -> io::Result<usize> {
+pub fn copy_at(file: &dyn File, buffer: &mut [u8], at: u64) -> io::Result<usize> {
     if try_copy(file, buffer, at) { Ok(buffer.len()) } else { file.read_at(buffer, at) }
 }
 

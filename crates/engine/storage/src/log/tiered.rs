@@ -434,7 +434,8 @@ impl Log {
     /// Returns whether it did. Without that checkpoint, a power cut would discard whatever is appended next.
     pub(crate) fn resume_restart_after_remote_log(&mut self) -> bool {
         let start = self.log_start_offset;
-        let is_unfinished = self.earliest_offset().max(self.recovery_point()) < start && start == self.log_end_offset;
+        let is_unfinished =
+            self.earliest_offset().max(self.recovery_point()) < start && start == self.log_end_offset;
         if is_unfinished {
             self.note_remote_gap();
         }
