@@ -3,8 +3,9 @@
 //! Version 1 (KIP-226) adds sources and synonyms, and version 3 (KIP-569) types and documentation. The broker
 //! loggers are `root` and one per crate.
 
-use std::collections::HashSet;
+use std::collections::{HashSet, VecDeque};
 use std::ops::RangeInclusive;
+use std::rc::Rc;
 
 use config::keys::topic::{OTTLA_ERASE_LAST_TOMBSTONE, OTTLA_IMPORT_SOURCE_TOPIC_ID};
 use config::{
@@ -38,27 +39,20 @@ pub(super) fn handle(context: &RequestContext, request: DescribeConfigsRequest) 
     }
     let mut budget = ResponseBudget::new(context);
     let mut results = Vec::with_capacity(entries.len());
+    let mut describer = Describer { context, request: &request, topics: VecDeque::new() };
     for mut entries in entries.into_values() {
         // An entry that names no keys is small and gets the whole configuration.
         let mut all_keys = Repeats::default();
         entries.retain(|(_, entry)| requested_keys(entry).is_some() || all_keys.admit(()));
         let Some((_, resource)) = entries.first() else { continue };
-        let rows = budget.check().and_then(|()| describe(context, resource)).map(|mut configs| {
-            let named = entries.iter().filter_map(|(_, entry)| requested_keys(entry)).flatten();
-            let listed = configs.len();
-            add_unset(context, resource, &named.map(|name| &**name).collect(), &mut configs);
-            (
-                configs
-                    .into_iter()
-                    .map(|config| row(&request, context.api_version, config))
-                    .collect::<Vec<_>>(),
-                listed,
-            )
-        });
+        let named = entries.iter().filter_map(|(_, entry)| requested_keys(entry)).flatten();
+        let named: HashSet<&str> = named.map(|name| &**name).collect();
+        let rows = budget.check().and_then(|()| describer.rows(resource));
+        let unset =
+            rows.as_ref().map(|rows| describer.unset_rows(resource, &named, rows)).unwrap_or_default();
         for (index, entry) in entries {
-            let is_named = requested_keys(entry).is_some();
-            let rows = rows.as_ref().map_err(ApiError::clone);
-            let rows = rows.map(|(rows, listed)| if is_named { &rows[..] } else { &rows[..*listed] });
+            let unset = if requested_keys(entry).is_some() { &unset[..] } else { &[] };
+            let rows = rows.as_ref().map_err(ApiError::clone).map(|rows| rows.iter().chain(unset));
             results.push((index, result(entry, rows.and_then(|rows| select(rows, entry, &mut budget)))));
         }
     }
@@ -72,39 +66,87 @@ fn requested_keys(entry: &DescribeConfigsResource) -> Option<&[Str]> {
     entry.configuration_keys.as_deref().filter(|names| !names.is_empty())
 }
 
-/// Adds those of Ottla's own keys that are `named`, but not set. A request for all keys gets only Kafka's.
-fn add_unset(
-    context: &RequestContext,
-    resource: &DescribeConfigsResource,
-    named: &HashSet<&str>,
-    configs: &mut Vec<DescribedConfig>,
-) {
-    let (node, name) = (&context.node, &*resource.resource_name);
-    let find: fn(&str) -> Option<&'static ConfigKey> =
-        match ConfigResourceKind::from_id(resource.resource_type) {
-            Some(ConfigResourceKind::Topic) => keys::topic_key,
-            Some(ConfigResourceKind::Group) => keys::group_key,
-            Some(ConfigResourceKind::Broker) if !name.is_empty() => keys::broker_key,
-            _ => return,
-        };
-    let mut unset: Vec<_> = named.iter().filter_map(|name| find(name)).filter(|key| key.is_own()).collect();
-    unset.retain(|key| configs.iter().all(|config| config.name != key.name));
-    unset.sort_unstable_by_key(|key| key.name);
-    for key in unset {
-        let dynamic = node.image().dynamic_broker_configs(node.node_id);
-        let Some(mut config) = describe_unset(&node.config, &dynamic, key) else { continue };
-        // Its default depends on the cluster.
-        if key.name == OTTLA_ERASE_LAST_TOMBSTONE.name() {
-            config.value = Some(node.image().erases_last_tombstone_by_default().to_string());
-            config.synonyms.clear();
+type Rows = Rc<[DescribeConfigsResourceResult]>;
+
+/// Describes the resources of one request.
+struct Describer<'a> {
+    context: &'a RequestContext,
+    request: &'a DescribeConfigsRequest,
+    /// The rows for the latest distinct overrides. A monitor asks for all topics, and most have the same few.
+    topics: VecDeque<(ConfigImage, Rows)>,
+}
+
+impl Describer<'_> {
+    const TOPICS_MAX: usize = 8;
+
+    fn rows(&mut self, resource: &DescribeConfigsResource) -> Result<Rows, ApiError> {
+        let name = &*resource.resource_name;
+        config_permissions::check(self.context, resource.resource_type, name)?;
+        let kind = ConfigResourceKind::from_id(resource.resource_type).ok_or_else(|| {
+            let message = "This most likely occurs because of a request being malformed by the client library or the \
+                           message was sent to an incompatible broker. See the broker logs for more details.";
+            ApiError::new(ErrorCode::InvalidRequest, message)
+        })?;
+        let image = self.context.node.image();
+        let overrides = image.configs(&ConfigResource::new(kind, name)).cloned().unwrap_or_default();
+        let is_topic = kind == ConfigResourceKind::Topic;
+        if is_topic {
+            validate_topic_name(name)
+                .map_err(|message| ApiError::new(ErrorCode::InvalidTopicException, message))?;
+            image.topic(name).ok_or(ErrorCode::UnknownTopicOrPartition)?;
+            if let Some((_, rows)) = self.topics.iter().find(|(known, _)| *known == overrides) {
+                return Ok(Rc::clone(rows));
+            }
         }
-        configs.push(config);
+        let configs = describe(self.context, kind, name, &overrides)?;
+        let rows: Rows = configs.into_iter().map(|config| self.row(config)).collect();
+        if is_topic {
+            self.topics.truncate(Self::TOPICS_MAX - 1);
+            self.topics.push_front((overrides, Rc::clone(&rows)));
+        }
+        Ok(rows)
+    }
+
+    /// Returns those of Ottla's own keys that are `named`, but not among the `listed` rows. A request for all keys gets only Kafka's.
+    fn unset_rows(
+        &self,
+        resource: &DescribeConfigsResource,
+        named: &HashSet<&str>,
+        listed: &[DescribeConfigsResourceResult],
+    ) -> Vec<DescribeConfigsResourceResult> {
+        let node = &self.context.node;
+        let find: fn(&str) -> Option<&'static ConfigKey> =
+            match ConfigResourceKind::from_id(resource.resource_type) {
+                Some(ConfigResourceKind::Topic) => keys::topic_key,
+                Some(ConfigResourceKind::Group) => keys::group_key,
+                Some(ConfigResourceKind::Broker) if !resource.resource_name.is_empty() => keys::broker_key,
+                _ => return Vec::new(),
+            };
+        let mut unset: Vec<_> =
+            named.iter().filter_map(|name| find(name)).filter(|key| key.is_own()).collect();
+        unset.retain(|key| listed.iter().all(|row| *row.name != *key.name));
+        unset.sort_unstable_by_key(|key| key.name);
+        let describe = |key: &'static ConfigKey| {
+            let dynamic = node.image().dynamic_broker_configs(node.node_id);
+            let mut config = describe_unset(&node.config, &dynamic, key)?;
+            // Its default depends on the cluster.
+            if key.name == OTTLA_ERASE_LAST_TOMBSTONE.name() {
+                config.value = Some(node.image().erases_last_tombstone_by_default().to_string());
+                config.synonyms.clear();
+            }
+            Some(self.row(config))
+        };
+        unset.into_iter().filter_map(describe).collect()
+    }
+
+    fn row(&self, config: DescribedConfig) -> DescribeConfigsResourceResult {
+        row(self.request, self.context.api_version, config)
     }
 }
 
 /// Copies the rows that `entry` asks for, if the budget covers them.
-fn select(
-    rows: &[DescribeConfigsResourceResult],
+fn select<'a>(
+    rows: impl Iterator<Item = &'a DescribeConfigsResourceResult>,
     entry: &DescribeConfigsResource,
     budget: &mut ResponseBudget<'_>,
 ) -> Result<Vec<DescribeConfigsResourceResult>, ApiError> {
@@ -113,7 +155,7 @@ fn select(
         Some(names) => names.contains(&row.name),
         None => *row.name != *OTTLA_IMPORT_SOURCE_TOPIC_ID.name(),
     };
-    let selected: Vec<_> = rows.iter().filter(is_selected).collect();
+    let selected: Vec<_> = rows.filter(is_selected).collect();
     budget.take(selected.iter().map(|row| estimated_bytes(row)).sum())?;
     Ok(selected.into_iter().cloned().collect())
 }
@@ -151,29 +193,14 @@ fn result(
 
 fn describe(
     context: &RequestContext,
-    resource: &DescribeConfigsResource,
+    kind: ConfigResourceKind,
+    name: &str,
+    overrides: &ConfigImage,
 ) -> Result<Vec<DescribedConfig>, ApiError> {
     let node = &context.node;
-    let image = node.image();
-    let name = &*resource.resource_name;
-    config_permissions::check(context, resource.resource_type, name)?;
-    let kind = ConfigResourceKind::from_id(resource.resource_type).ok_or_else(|| {
-        let message = "This most likely occurs because of a request being malformed by the client library or the \
-                       message was sent to an incompatible broker. See the broker logs for more details.";
-        ApiError::new(ErrorCode::InvalidRequest, message)
-    })?;
-    let none = ConfigImage::default();
-    let overrides = image.configs(&ConfigResource::new(kind, name)).unwrap_or(&none);
-    let dynamic = image.dynamic_broker_configs(node.node_id);
+    let dynamic = node.image().dynamic_broker_configs(node.node_id);
     match kind {
-        ConfigResourceKind::Topic => {
-            validate_topic_name(name)
-                .map_err(|message| ApiError::new(ErrorCode::InvalidTopicException, message))?;
-            if image.topic(name).is_none() {
-                return Err(ErrorCode::UnknownTopicOrPartition.into());
-            }
-            Ok(describe_topic(&node.config, &dynamic, overrides))
-        }
+        ConfigResourceKind::Topic => Ok(describe_topic(&node.config, &dynamic, overrides)),
         ConfigResourceKind::Broker if name.is_empty() => Ok(describe_default_broker(&dynamic)),
         ConfigResourceKind::Broker => {
             check_broker(context, name, " or empty string,")?;

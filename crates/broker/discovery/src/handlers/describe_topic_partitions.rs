@@ -135,7 +135,7 @@ impl Page<'_> {
     fn partition(&self, index: i32, partition: &PartitionImage) -> DescribeTopicPartitionsResponsePartition {
         let ids = |ids: &[BrokerId]| ids.iter().map(|id| id.0).collect::<Vec<i32>>();
         let is_offline =
-            |id: &BrokerId| endpoints::of(self.image, *id, &self.context.listener_name).is_none();
+            |id: &BrokerId| !endpoints::is_reachable(self.image, *id, &self.context.listener_name);
         let leader = partition.leader.filter(|leader| !is_offline(leader));
         let error = if leader.is_some() { ErrorCode::None } else { ErrorCode::LeaderNotAvailable };
         DescribeTopicPartitionsResponsePartition {

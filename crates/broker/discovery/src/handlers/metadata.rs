@@ -261,7 +261,7 @@ impl View<'_> {
 
     fn partition(&self, index: i32, partition: &PartitionImage) -> MetadataResponsePartition {
         let is_offline =
-            |id: &BrokerId| endpoints::of(self.image, *id, &self.context.listener_name).is_none();
+            |id: &BrokerId| !endpoints::is_reachable(self.image, *id, &self.context.listener_name);
         let leader = partition.leader.filter(|leader| !is_offline(leader));
         let error = match (partition.leader, leader) {
             (_, Some(_)) => ErrorCode::None,

@@ -66,3 +66,8 @@ pub fn offline_replicas(
 pub fn of(image: &MetadataImage, id: BrokerId, listener_name: &str) -> Option<Address> {
     image.broker(id).filter(|broker| !broker.fenced).and_then(|broker| address(broker, listener_name))
 }
+
+/// Returns whether [`of`] has an address, without building it.
+pub fn is_reachable(image: &MetadataImage, id: BrokerId, listener_name: &str) -> bool {
+    image.broker(id).is_some_and(|broker| !broker.fenced && broker.endpoint(listener_name).is_some())
+}
