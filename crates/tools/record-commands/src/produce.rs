@@ -23,14 +23,14 @@ use bytes::Bytes;
 use clap::Args;
 use client::{NewRecord, Producer, ProducerOptions};
 use model::Compression;
-use tokio::sync::{Notify, mpsc};
+use tokio::sync::Notify;
 
 use super::common::{Common, Session};
 use super::interrupt::Interrupts;
 use super::load;
 use super::ui::{Failure, Outcome, print_stderr};
 use super::words::{parse_assignment, parse_span, parse_time};
-use input::{Event, Input, InputArgs};
+use input::{Input, InputArgs, RecordReceiver};
 use ledger::Ledger;
 use position::Stop;
 use report::Report;
@@ -177,7 +177,7 @@ impl ProduceArgs {
         })
     }
 
-    fn read(&self, input: Input) -> mpsc::Receiver<Event> {
+    fn read(&self, input: Input) -> RecordReceiver {
         if self.is_single() {
             return input.single();
         }
@@ -193,10 +193,10 @@ impl ProduceArgs {
 }
 
 /// Parses and encodes the whole input, and writes nothing.
-async fn check(mut events: mpsc::Receiver<Event>, interrupts: &mut Interrupts) -> Report {
+async fn check(mut records: RecordReceiver, interrupts: &mut Interrupts) -> Report {
     let mut valid = 0;
     let read = async {
-        while writer::receive(&mut events).await?.is_some() {
+        while records.next().await?.is_some() {
             valid += 1;
         }
         Ok::<(), Stop>(())
@@ -240,7 +240,7 @@ impl Target {
         self,
         session: &Session,
         args: &ProduceArgs,
-        events: mpsc::Receiver<Event>,
+        records: RecordReceiver,
         interrupts: &mut Interrupts,
     ) -> Report {
         let (producer, is_quiet, started) = (&self.producer, session.common.quiet, Notify::new());
@@ -257,7 +257,7 @@ impl Target {
         };
         let mut stops = Vec::new();
         let write = Box::pin(async {
-            stops.extend(writer.write(events, is_quiet).await.err());
+            stops.extend(writer.write(records, is_quiet).await.err());
             // Without a transaction, the records before an invalid one are still written.
             if stops.is_empty() || !is_atomic {
                 producer.flush().await;

@@ -12,6 +12,7 @@ mod encoding;
 mod envelope;
 mod json;
 mod lines;
+mod read_ahead;
 mod records;
 mod rows;
 #[cfg(test)]
@@ -25,8 +26,6 @@ use std::sync::Arc;
 
 use client::NewRecord;
 use record_codec::{Encoder, Part};
-use tokio::runtime::Handle;
-use tokio::sync::mpsc;
 
 use self::csv::{Csv, CsvOptions};
 use super::position::{Position, Stop};
@@ -38,11 +37,9 @@ use encoding::{Content, Encoding};
 use envelope::EnvelopeOptions;
 use json::{Json, JsonOptions};
 use lines::{LineOptions, Lines, RecordEnd};
+pub(super) use read_ahead::RecordReceiver;
+use read_ahead::RecordSender;
 use records::Records;
-
-/// Limits on the records that are read ahead of the producer.
-const READ_AHEAD: usize = 1_024;
-const READ_AHEAD_BYTES: usize = 32 << 20;
 
 pub(super) struct Input {
     pub(super) args: InputArgs,
@@ -59,9 +56,6 @@ pub(super) struct InputRecord {
     pub(super) route: Route,
     pub(super) record: NewRecord,
 }
-
-/// A record, or `None` at the end of the input. A channel that closes without either has lost its reader.
-pub(super) type Event = Result<Option<InputRecord>, Stop>;
 
 /// The progress through all files.
 #[derive(Default)]
@@ -81,36 +75,21 @@ impl InputRecord {
 
 impl Input {
     /// Reads the input on a thread of its own, because reading from a terminal or a pipe blocks.
-    pub(super) fn spawn(self) -> mpsc::Receiver<Event> {
-        let (sender, receiver) = mpsc::channel(READ_AHEAD);
-        let runtime = Handle::current();
+    pub(super) fn spawn(self) -> RecordReceiver {
+        let (sender, receiver) = read_ahead::channel();
         std::thread::spawn(move || {
-            let mut queued_bytes = 0;
-            let result = self.read(&mut |record| {
-                queued_bytes += record.size_bytes();
-                let is_open = sender.blocking_send(Ok(Some(record))).is_ok();
-                if queued_bytes > READ_AHEAD_BYTES {
-                    queued_bytes = 0;
-                    // Every slot is free once the receiver has caught up.
-                    drop(runtime.block_on(sender.reserve_many(READ_AHEAD)));
-                }
-                is_open
-            });
-            drop(sender.blocking_send(result.map(|()| None)));
+            let sender = RecordSender::new(sender);
+            let result = self.read(&sender);
+            sender.finish(result);
         });
         receiver
     }
 
     /// Returns the one record that the command line describes.
-    pub(super) fn single(self) -> mpsc::Receiver<Event> {
-        let (sender, receiver) = mpsc::channel(2);
+    pub(super) fn single(self) -> RecordReceiver {
         let position = Position { file: None, line: None, record: 1 };
-        let record =
-            self.finish(position, self.template.clone()).map_err(|reason| Failure::usage(reason).into());
-        for event in [record.map(Some), Ok(None)] {
-            drop(sender.try_send(event));
-        }
-        receiver
+        let record = self.finish(position, self.template.clone());
+        RecordReceiver::of_single(record.map_err(|reason| Failure::usage(reason).into()))
     }
 
     fn finish(&self, position: Position, mut record: NewRecord) -> Result<InputRecord, String> {
@@ -118,8 +97,8 @@ impl Input {
         Ok(InputRecord { position, route: Route::of(&record), record })
     }
 
-    /// Passes each record to `emit`, until the input ends or `emit` returns false.
-    fn read(&self, emit: &mut dyn FnMut(InputRecord) -> bool) -> Result<(), Stop> {
+    /// Sends each record, until the input ends or the receiver is gone.
+    fn read(&self, sender: &RecordSender) -> Result<(), Stop> {
         let mut cursor = Cursor::default();
         for path in self.args.files() {
             let (name, source): (_, Box<dyn Read>) = if path == Path::new("-") {
@@ -128,7 +107,8 @@ impl Input {
                 let failed = |error: io::Error| Failure::usage(format!("{}: {error}", path.display()));
                 (Some(Arc::from(path.display().to_string())), Box::new(File::open(&path).map_err(failed)?))
             };
-            if !self.read_source(name.as_ref(), source, &mut cursor, emit)? {
+            let source = sender.flushing(source);
+            if !self.read_source(name.as_ref(), source, &mut cursor, &mut |record| sender.push(record))? {
                 return Ok(());
             }
         }

@@ -4,13 +4,13 @@ use std::time::Duration;
 
 use client::{ClientError, Cluster, Producer};
 use model::ErrorCode;
-use tokio::sync::{Notify, mpsc};
+use tokio::sync::Notify;
 use tokio::time::Instant;
 
-use super::input::{Event, InputRecord};
+use super::input::{InputRecord, RecordReceiver};
 use super::ledger::Ledger;
 use super::position::Stop;
-use crate::ui::{Failure, Progress};
+use crate::ui::Progress;
 use crate::words::count;
 
 /// Maximum number of records whose result is not known yet.
@@ -33,30 +33,20 @@ pub(super) struct Writer<'a> {
     pub(super) partitions: u32,
 }
 
-/// Returns the next record, or `None` at the end of the input.
-pub(super) async fn receive(events: &mut mpsc::Receiver<Event>) -> Event {
-    let lost = || Failure::new("STDIN", "internal error: reading the input stopped unexpectedly".to_owned());
-    events.recv().await.unwrap_or_else(|| Err(lost().into()))
-}
-
 impl Writer<'_> {
     /// Also returns `Ok` when a delivery has failed, which the ledger then shows. Cancelling it leaves the ledger complete.
-    pub(super) async fn write(
-        &mut self,
-        mut events: mpsc::Receiver<Event>,
-        is_quiet: bool,
-    ) -> Result<(), Stop> {
+    pub(super) async fn write(&mut self, mut records: RecordReceiver, is_quiet: bool) -> Result<(), Stop> {
         let mut progress = Progress::new(is_quiet);
         let (started, mut sent, mut bytes) = (Instant::now(), 0u64, 0);
         while self.ledger.advance() {
             let has_room = self.ledger.open_count() < OPEN_MAX;
-            let event = tokio::select! {
+            let next = tokio::select! {
                 biased;
-                event = receive(&mut events), if has_room => event,
+                next = records.next(), if has_room => next,
                 // A failure ends the load even while the input is idle.
                 () = self.ledger.oldest_settled() => continue,
             };
-            let Some(record) = event? else { break };
+            let Some(record) = next? else { break };
             if let Some(rate) = self.rate.filter(|rate| *rate > 0) {
                 tokio::time::sleep_until(started + Duration::from_secs_f64(sent as f64 / rate as f64)).await;
             }

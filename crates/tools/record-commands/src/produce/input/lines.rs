@@ -1,12 +1,15 @@
 //! Records that end at a delimiter, or at the end of their file. Their bytes are not interpreted.
 
+use std::cell::RefCell;
 use std::io::{self, BufRead, Read as _};
 
-use bytes::Bytes;
+use bytes::{Bytes, BytesMut};
 use client::NewRecord;
 use memchr::memmem;
 
 use super::records::{RECORD_BYTES_MAX, Records, quoted, too_large};
+
+const BLOCK_BYTES: usize = 32 << 10;
 
 /// A delimiter from the command line, with its escapes resolved. Never empty.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -64,6 +67,8 @@ pub(super) struct Lines<'a> {
     source: Box<dyn BufRead>,
     options: LineOptions<'a>,
     current: Vec<u8>,
+    /// The unused rest of the block that keys and values are copied into.
+    block: RefCell<BytesMut>,
     /// Number of records and blank lines that were read.
     count: u64,
     is_at_end: bool,
@@ -71,7 +76,7 @@ pub(super) struct Lines<'a> {
 
 impl<'a> Lines<'a> {
     pub(super) fn new(source: Box<dyn BufRead>, options: LineOptions<'a>) -> Self {
-        Self { source, options, current: Vec::new(), count: 0, is_at_end: false }
+        Self { source, options, current: Vec::new(), block: RefCell::default(), count: 0, is_at_end: false }
     }
 
     /// Reads up to the next delimiter and drops it, or reads to the end of the input.
@@ -90,6 +95,16 @@ impl<'a> Lines<'a> {
         }
         self.is_at_end = true;
         if self.current.len() > RECORD_BYTES_MAX { Err(too_large()) } else { Ok(()) }
+    }
+
+    /// Many records share one allocation, because another thread frees them, which is slow.
+    fn copy(&self, bytes: &[u8]) -> Bytes {
+        let mut block = self.block.borrow_mut();
+        if block.capacity() < bytes.len() {
+            *block = BytesMut::with_capacity(bytes.len().max(BLOCK_BYTES));
+        }
+        block.extend_from_slice(bytes);
+        block.split().freeze()
     }
 
     /// Returns whether the current text is blank, and could only be rejected as a record.
@@ -137,10 +152,10 @@ impl Records for Lines<'_> {
         if let Some(delimiter) = self.options.key_delimiter {
             let missing = || format!("missing {} after the key", quoted(&String::from_utf8_lossy(delimiter)));
             let at = memmem::find(value, delimiter).ok_or_else(missing)?;
-            record.key = Some(Bytes::copy_from_slice(&value[..at]));
+            record.key = Some(self.copy(&value[..at]));
             value = &value[at + delimiter.len()..];
         }
-        record.value = Some(Bytes::copy_from_slice(value));
+        record.value = Some(self.copy(value));
         Ok(())
     }
 

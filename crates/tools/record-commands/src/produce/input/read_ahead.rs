@@ -1,0 +1,117 @@
+//! Passes records from the reading thread to the writer, in chunks.
+//!
+//! Waking another thread for each record would cost more than sending it. A chunk is passed on before every read from the input,
+//! so no record waits for a slow pipe.
+
+use std::cell::RefCell;
+use std::io::{self, Read};
+use std::rc::Rc;
+
+use tokio::sync::mpsc;
+
+use super::InputRecord;
+use crate::produce::position::Stop;
+use crate::ui::Failure;
+
+/// The size at which a chunk is passed on, however little input it came from.
+const CHUNK_BYTES: usize = 256 << 10;
+
+/// Some records, or `None` at the end of the input. A channel that closes without that has lost its reader.
+type Message = Result<Option<Vec<InputRecord>>, Stop>;
+
+/// Creates a channel that holds one chunk. Each side works on another.
+pub(super) fn channel() -> (mpsc::Sender<Message>, RecordReceiver) {
+    let (sender, receiver) = mpsc::channel(1);
+    (sender, RecordReceiver { receiver, chunk: Vec::new().into_iter() })
+}
+
+pub(in crate::produce) struct RecordReceiver {
+    receiver: mpsc::Receiver<Message>,
+    chunk: std::vec::IntoIter<InputRecord>,
+}
+
+impl RecordReceiver {
+    pub(super) fn of_single(record: Result<InputRecord, Stop>) -> Self {
+        let (sender, receiver) = channel();
+        let (chunk, end) = match record {
+            Ok(record) => (vec![record], Ok(None)),
+            Err(stop) => (Vec::new(), Err(stop)),
+        };
+        drop(sender.try_send(end));
+        Self { chunk: chunk.into_iter(), ..receiver }
+    }
+
+    /// Returns the next record, or `None` at the end of the input. Cancel safe.
+    pub(in crate::produce) async fn next(&mut self) -> Result<Option<InputRecord>, Stop> {
+        let lost =
+            || Failure::new("STDIN", "internal error: reading the input stopped unexpectedly".to_owned());
+        loop {
+            if let Some(record) = self.chunk.next() {
+                return Ok(Some(record));
+            }
+            let Some(chunk) = self.receiver.recv().await.ok_or_else(lost)?? else { return Ok(None) };
+            self.chunk = chunk.into_iter();
+        }
+    }
+}
+
+/// The reading thread's side. Clones share one chunk.
+#[derive(Clone)]
+pub(super) struct RecordSender(Rc<RefCell<Chunk>>);
+
+struct Chunk {
+    sender: mpsc::Sender<Message>,
+    records: Vec<InputRecord>,
+    bytes: usize,
+}
+
+impl RecordSender {
+    pub(super) fn new(sender: mpsc::Sender<Message>) -> Self {
+        Self(Rc::new(RefCell::new(Chunk { sender, records: Vec::new(), bytes: 0 })))
+    }
+
+    /// Returns false once the receiver is gone.
+    pub(super) fn push(&self, record: InputRecord) -> bool {
+        let mut chunk = self.0.borrow_mut();
+        chunk.bytes += size_of_val(&record) + record.size_bytes();
+        chunk.records.push(record);
+        if chunk.bytes >= CHUNK_BYTES {
+            chunk.flush();
+        }
+        !chunk.sender.is_closed()
+    }
+
+    /// Wraps the input, so that each read from it first passes on the chunk.
+    pub(super) fn flushing(&self, source: Box<dyn Read>) -> Box<dyn Read> {
+        Box::new(Flushing { source, sender: self.clone() })
+    }
+
+    pub(super) fn finish(self, result: Result<(), Stop>) {
+        let mut chunk = self.0.borrow_mut();
+        chunk.flush();
+        drop(chunk.sender.blocking_send(result.map(|()| None)));
+    }
+}
+
+impl Chunk {
+    fn flush(&mut self) {
+        if !self.records.is_empty() {
+            let next = Vec::with_capacity(self.records.len().next_power_of_two());
+            let records = std::mem::replace(&mut self.records, next);
+            self.bytes = 0;
+            drop(self.sender.blocking_send(Ok(Some(records))));
+        }
+    }
+}
+
+struct Flushing {
+    source: Box<dyn Read>,
+    sender: RecordSender,
+}
+
+impl Read for Flushing {
+    fn read(&mut self, out: &mut [u8]) -> io::Result<usize> {
+        self.sender.0.borrow_mut().flush();
+        self.source.read(out)
+    }
+}
