@@ -22,7 +22,7 @@ brokers:
   # Lowering this decommissions the brokers first. Changing it restarts no pod.
   replicas: 3
   storage:
-    # Kubernetes does not let you change these after the installation.
+    # An upgrade alone cannot change these. To raise the size, see "Enlarge the volumes" in docs/kubernetes.md.
     size: 20Gi
     # The default is the cluster's default class.
     className: ""

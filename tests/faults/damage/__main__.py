@@ -29,7 +29,7 @@ from .trial import Sweep, Trial, Verdict, When
 
 # The default number of partitions per topic, by scope.
 PARTITIONS = {"partitions": len(LOG_DAMAGES), "node": 2, "operator": len(RemoveOldestSegments.VARIANTS), "remedies": 3}
-# Damage to the records of the last seconds before a power cut of all replicas is an exception in docs/reliability.md.
+# Damage to the records of the last seconds before a power cut of all replicas is an exception in docs/guarantees.md.
 CHECKPOINT_SECONDS = 6.5
 # Damage to a whole node can affect every partition in the same way.
 UNDAMAGED_LOGS_SHOWN = 4
