@@ -3,10 +3,6 @@
 //! A converter names them in its format's own way: `connect.name` in Avro, `title` in JSON Schema, and `name` in the JSON envelope.
 //! Confluent's Protobuf converter drops the names.
 
-mod envelope;
-
-pub use envelope::{ConnectType, open_envelope};
-
 use crate::shape::Shape;
 use crate::value::Scalar;
 
@@ -60,7 +56,7 @@ impl Logical {
         })
     }
 
-    fn shape(self) -> Shape {
+    pub(crate) fn shape(self) -> Shape {
         match self {
             Self::Date => Shape::Date,
             Self::Time { .. } => Shape::Time,

@@ -8,6 +8,7 @@
 mod avro;
 mod comparison;
 pub mod connect;
+pub mod connect_envelope;
 pub mod diff;
 mod error;
 pub mod footprint;

@@ -9,8 +9,8 @@ use crate::casts::text_of;
 use crate::evolution::Columns;
 use crate::retyping::record_name;
 use crate::rows::{Cell, Column};
-use crate::scalars::{self, EXACT_MAX};
-use crate::schema::{Field, Primitive, Type};
+use crate::scalars;
+use crate::schema::{EXACT_MAX, Field, Primitive, Type};
 use crate::tree::Tree;
 
 /// A field that is read, with the parts of it that are.

@@ -14,8 +14,7 @@ use schema_formats::shape::{Member, Shape};
 
 use crate::casts::Cast;
 use crate::rows::{Rows, Values, field_id};
-use crate::scalars::EXACT_MAX;
-use crate::schema::{DECIMAL_DIGITS_MAX, Field, Primitive, Schema, Type};
+use crate::schema::{DECIMAL_DIGITS_MAX, EXACT_MAX, Field, Primitive, Schema, Type};
 
 /// The start of the names of Ottla's own columns.
 const OWN_PREFIX: &str = "_kafka_";

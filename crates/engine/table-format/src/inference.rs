@@ -11,8 +11,8 @@ use schema_formats::json::Json;
 use schema_formats::shape::{Member, Shape};
 
 use crate::evolution::{self, Columns, NAME_CHARS_MAX};
-use crate::scalars::{EXACT_MAX, is_double};
-use crate::schema::{Field, Primitive, Type};
+use crate::scalars::is_double;
+use crate::schema::{EXACT_MAX, Field, Primitive, Type};
 
 /// The number of fields up to which a top-level one is admitted, then one of the second level, and then any deeper one.
 const FIELDS_MAX: [usize; 3] = [1_000, 900, 750];

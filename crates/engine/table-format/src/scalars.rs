@@ -5,11 +5,9 @@ use std::io::Write as _;
 use schema_formats::value::Scalar;
 
 use crate::rows::Cell;
-use crate::schema::Primitive;
+use crate::schema::{EXACT_MAX, Primitive};
 use crate::tree::{INT_DIGITS, LONG_DIGITS, decimal_bytes};
 
-/// A double holds every integer up to this one.
-pub(crate) const EXACT_MAX: u64 = 1 << 53;
 const MICROSECOND_NS: i128 = 1_000;
 const SECOND_NS: u128 = 1_000_000_000;
 const DAY_MICROS: i64 = 86_400_000_000;

@@ -6,6 +6,9 @@ pub(crate) use config::table::DECIMAL_DIGITS_MAX;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
+/// A double holds every integer up to this one.
+pub(crate) const EXACT_MAX: u64 = 1 << 53;
+
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Schema {
     #[serde(rename = "schema-id", default)]

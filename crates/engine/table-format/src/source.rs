@@ -5,7 +5,7 @@ use std::sync::Arc;
 use config::table::{Decoding, FieldTypes, TableSettings};
 use hashbrown::HashMap;
 use model::Record;
-use schema_formats::connect::{ConnectType, open_envelope};
+use schema_formats::connect_envelope::{ConnectType, open_envelope};
 use schema_formats::framing::{Frame, KEY_HEADER, SchemaId, VALUE_HEADER};
 use schema_formats::json::Json;
 use schema_formats::shape::Shape;

@@ -2,7 +2,8 @@
 
 use std::ops::ControlFlow;
 
-use schema_formats::connect::{self, ConnectType};
+use schema_formats::connect;
+use schema_formats::connect_envelope::{ConnectType, open_envelope};
 use schema_formats::json::Json;
 use schema_formats::value::{Event, JsonWriter, Scalar, Typed, Visitor};
 use schema_formats::{Format, PayloadError, parse_json};
@@ -40,7 +41,7 @@ pub(super) fn apply_envelope(
     let is_wanted = paths.iter().any(|path| path.root == root && path.steps[0].is_field(PAYLOAD));
     (is_wanted && connect::may_name_logical_type(text)).then_some(())?;
     budget.create(text.len())?;
-    let (schema, payload) = connect::open_envelope(parse_json(text.as_bytes()).ok()?).ok()?;
+    let (schema, payload) = open_envelope(parse_json(text.as_bytes()).ok()?).ok()?;
     let mut typed = vec![None; found.len()];
     select(&Envelope(ConnectType::of(&schema), payload), paths, root, &mut typed, budget).then_some(())?;
     for (found, typed) in found.iter_mut().zip(typed) {

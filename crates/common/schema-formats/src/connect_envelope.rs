@@ -5,7 +5,7 @@ use std::ops::ControlFlow;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 
-use super::Logical;
+use crate::connect::Logical;
 use crate::json::Json;
 use crate::json_schema::visit_parsed_json;
 use crate::shape::{Member, Shape};
