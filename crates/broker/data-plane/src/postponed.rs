@@ -52,6 +52,9 @@ impl PostponedBatches {
     ///
     /// Producers retry in order. If batch 7 comes twice without batch 6 in between, then 6 has been given up, or has gone to another
     /// broker, and 7 takes its place.
+    ///
+    /// If 6 and 7 were refused and 6 is accepted, 7 is still postponed. The accepted 6 may come from a connection that the producer
+    /// has given up, so 8 can be the next to arrive.
     pub(crate) fn record(
         &self,
         partition: PartitionKey,
@@ -67,7 +70,11 @@ impl PostponedBatches {
             first.refused_up_to = base_sequence;
             return;
         }
-        if !is_retried(error) {
+        if error == ErrorCode::None
+            && let Some(first) = batches.get_mut(&key).filter(|first| first.refused_up_to > base_sequence)
+        {
+            first.base_sequence = first.base_sequence.max(base_sequence.saturating_add(batch.records_count));
+        } else if !is_retried(error) {
             batches.remove(&key);
         } else if batches.contains_key(&key) || batches.len() < BATCHES_MAX {
             batches.insert(key, Postponed { base_sequence, attempted_at: now, refused_up_to: base_sequence });
@@ -114,12 +121,30 @@ mod tests {
 
     use super::*;
 
-    #[test]
-    fn sending_a_later_batch_keeps_an_earlier_one_postponed() {
+    /// Returns batches of one record.
+    fn batches<const N: usize>(base_sequences: [i32; N]) -> [BatchHeader; N] {
         let mut builder = BatchBuilder::new();
         builder.push(0, None, Some(b"x"), &[]);
         let header = BatchHeader::parse(&builder.build()).unwrap();
-        let [first, second] = [6, 7].map(|base_sequence| BatchHeader { base_sequence, ..header });
+        base_sequences.map(|base_sequence| BatchHeader { base_sequence, ..header })
+    }
+
+    #[test]
+    fn accepting_the_first_refused_batch_keeps_the_second_postponed() {
+        let [first, second, third] = batches([6, 7, 8]);
+        let (postponed, partition) = (PostponedBatches::default(), (1, 0));
+        postponed.record(partition, &first, ErrorCode::KafkaStorageError, Monotonic(0));
+        postponed.record(partition, &second, ErrorCode::KafkaStorageError, Monotonic(0));
+        postponed.record(partition, &first, ErrorCode::None, Monotonic(0));
+        assert!(!postponed.has_earlier(partition, &second));
+        assert!(postponed.has_earlier(partition, &third));
+        postponed.record(partition, &second, ErrorCode::None, Monotonic(0));
+        assert!(!postponed.has_earlier(partition, &third));
+    }
+
+    #[test]
+    fn sending_a_later_batch_keeps_an_earlier_one_postponed() {
+        let [first, second] = batches([6, 7]);
         let (postponed, partition) = (PostponedBatches::default(), (1, 0));
         postponed.record(partition, &first, ErrorCode::NotEnoughReplicas, Monotonic(0));
         postponed.record_sent(partition, &second);

@@ -24,8 +24,11 @@ fn fixed_seeds_pass() {
     (1..=3).for_each(|seed| Run::of(seed).assert_passed());
 }
 
-/// The shrunk runs that once failed: a seed, and its `STRIKES`.
-const KEPT: &[(u64, Strikes)] = &[];
+/// The runs that once failed: a seed, and the `STRIKES` that it was shrunk to, or all.
+const KEPT: &[(u64, Strikes)] = &[
+    // When a hung disk returns, the batches of an abandoned connection interleave with their retries.
+    (13_010_014, Strikes::ALL),
+];
 
 #[test]
 fn kept_scripts_pass() {
