@@ -83,7 +83,9 @@ def differs(template, kind, field):
     statement = f"select {template} as x from events " + ("order by id" if kind is ROWS else "group by id % 3 order by id % 3")
     statement = template if kind is STATEMENTS else statement
     ours = run("sql", re.sub("TIME|INSTANT", field, statement), "-o", "json")
-    expected = [row[0] for row in duck.execute(statement.replace("INSTANT", "(TIME at time zone 'UTC')").replace("TIME", '"at"')).fetchall()]
+    # A documented difference: `any` and `all` of a null array are null. DuckDB takes it for an empty one.
+    judged = re.sub(r"\S+ \S+ (any|all)\(tags\)", r"case when tags is not null then \g<0> end", statement)
+    expected = [row[0] for row in duck.execute(judged.replace("INSTANT", "(TIME at time zone 'UTC')").replace("TIME", '"at"')).fetchall()]
     found = [item["x"] for item in json.loads(ours.stdout or "{}").get("items", [])]
     if len(found) == len(expected) and all(map(is_same, found, expected)):
         return None
