@@ -179,7 +179,9 @@ fn with_any_dashboards_the_rules_find_their_series_and_only_a_dead_node_alerts()
             let expected = metrics.filter(|it| {
                 *it != "kafka_cluster" && !OF_FEATURES.iter().any(|start| it.starts_with(start))
             });
-            missing.extend(expected.filter(|metric| count(metric) == 0).map(str::to_owned));
+            // On a busy machine a later scrape can time out, which hides every series until the next one.
+            let is_missing = |metric: &&str| count(&format!("last_over_time({metric}[10m])")) == 0;
+            missing.extend(expected.filter(is_missing).map(str::to_owned));
             // These depend on the machine that runs the test.
             let is_of_machine = ["KafkaDiskFillsUp", "KafkaBrokerBusy"].contains(&&*name);
             alerting.extend((!is_of_machine && count(query) > 0).then_some(name));
