@@ -80,7 +80,8 @@ async fn complete_last_job(world: &World, ledger: &Ledger, progress: &Progress) 
             return Ok(());
         }
         let (id, mut batch) = (world.new_id(), new_batch(new_identity(&client).await, 0));
-        ledger.send(0, id, push(&mut batch, id, id, false, 0));
+        // A broker whose clock is ahead would find the job expired. A timestamp in the future counts from when the job is read.
+        ledger.send(0, id, push(&mut batch, id, id, false, -600_000));
         let request = produce_request(ledger.topic, 0, batch.build());
         client
             .retry(async |cluster| {
