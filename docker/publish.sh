@@ -40,14 +40,16 @@ for variant in '' -shell; do
   done
   docker buildx imagetools create --tag "$image:$version$variant" "${pushed[@]}"
 done
+# Testcontainers for Python takes the tag for a version of Confluent Platform, which must be three numbers, from 7.0.0 on.
+docker buildx imagetools create --tag "$image:8.0.0" "$image:$version-shell"
 helm push "$chart" "oci://$image/charts"
 
 # Last, so that a visible release is complete.
 gh release create "$tag" --repo "$repository" --verify-tag --title "Ottla $version" --notes-file - -- * << END
 See the [changelog](https://github.com/$repository/blob/$tag/docs/CHANGELOG.md). Verify a download with \`sha256sum --check --ignore-missing SHA256SUMS\`.
 
-- Images: \`$image:$version\`, and \`$image:$version-shell\` for Compose and Testcontainers
+- Images: \`$image:$version\`, and \`$image:$version-shell\` for Compose and Testcontainers. For Python's Testcontainers, \`$image:8.0.0\` names the latest such image
 - Helm chart: \`oci://$image/charts/ottla\`
 
-The arm64 files are experimental: the release check runs only on x86-64.
+The files for arm64 and macOS are experimental: the release check runs only on x86-64 Linux.
 END

@@ -46,3 +46,20 @@ stop_daemon() {
   docker ps -aq | xargs -r docker rm -fv > /dev/null 2>&1 || true
   kill "$daemon"; wait "$daemon" 2> /dev/null || true
 }
+
+# test_with_testcontainers IMAGE: passes a record through the image, in both modes of Python's module. Needs kcat.
+test_with_testcontainers() {
+  TESTCONTAINERS_RYUK_DISABLED=true TESTCONTAINERS_HOST_OVERRIDE=localhost "$cache/venv/bin/python" - "$1" <<'EOF'
+import subprocess
+import sys
+
+from testcontainers.community.kafka import KafkaContainer
+
+for container in (KafkaContainer(sys.argv[1]), KafkaContainer(sys.argv[1]).with_kraft()):
+    with container as kafka:
+        kcat = ["kcat", "-b", kafka.get_bootstrap_server(), "-t", "hello"]
+        subprocess.run([*kcat, "-P"], input=b"from outside\n", check=True, timeout=60)
+        found = subprocess.run([*kcat, "-C", "-q", "-c", "1", "-o", "beginning"], check=True, capture_output=True, timeout=60)
+        assert found.stdout == b"from outside\n", found
+EOF
+}

@@ -4,7 +4,6 @@
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 program=${OTTLA_BIN:-${CARGO_TARGET_DIR:-$PWD/target}/debug/ottla}
-python=${OTTLA_CACHE:-$HOME/.cache/ottla}/venv/bin/python
 source tests/packaging/daemon.sh
 enter_private_network tests/packaging/docker.sh
 
@@ -147,19 +146,7 @@ docker/pack-shell.sh "$work/image"
 shell=$OTTLA_IMAGE:8.0.0
 docker build -q -f docker/Dockerfile --target local-shell -t "$shell" "$work/image"
 docker run --rm --user 1000650000:0 "$shell" touch /etc/kafka/a /etc/kafka/secrets/a /etc/confluent/docker/configure /opt/kafka/a /var/lib/kafka/data/a
-TESTCONTAINERS_RYUK_DISABLED=true TESTCONTAINERS_HOST_OVERRIDE=localhost "$python" - "$shell" <<'EOF'
-import subprocess
-import sys
-
-from testcontainers.community.kafka import KafkaContainer
-
-for container in (KafkaContainer(sys.argv[1]), KafkaContainer(sys.argv[1]).with_kraft()):
-    with container as kafka:
-        kcat = ["kcat", "-b", kafka.get_bootstrap_server(), "-t", "hello"]
-        subprocess.run([*kcat, "-P"], input=b"from outside\n", check=True, timeout=60)
-        found = subprocess.run([*kcat, "-C", "-q", "-c", "1", "-o", "beginning"], check=True, capture_output=True, timeout=60)
-        assert found.stdout == b"from outside\n", found
-EOF
+test_with_testcontainers "$shell"
 
 # by_script FILE LINE: imitates the Java, Rust and Node modules. The container waits for a script, which is written once the
 # published port is known. Here it is created atomically, so that it never runs half written.
@@ -174,7 +161,7 @@ by_script() {
   server=localhost:$(docker port module 9092/tcp | sed 's/.*://')
   printf '%s\n' '#!/bin/bash' "export KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://$server,BROKER://kafka:9093,TC-0://kafka:19092" "$2" > "$work/start.sh"
   chmod 777 "$work/start.sh"
-  docker cp -q "$work/start.sh" module:/tmp/start.sh
+  docker cp "$work/start.sh" module:/tmp/start.sh
   docker exec -u 0 module mv /tmp/start.sh "$1"
   until_so "the broker runs" sh -c 'docker logs module 2>&1 | grep -q "Transitioning from RECOVERY to RUNNING"'
   produce "$server" hello 1 5
@@ -240,7 +227,7 @@ file=docker/compose-secure.yaml
 export ADMIN_PASSWORD=admin-secret NODE_PASSWORD=node-secret
 compose up -d --no-build > /dev/null 2>&1
 for n in 1 2 3; do healthy "broker-$n"; done
-docker cp -q ottla-test_broker-1_1:/etc/kafka/secrets/ca.pem "$work/ca.pem"
+docker cp ottla-test_broker-1_1:/etc/kafka/secrets/ca.pem "$work/ca.pem"
 export KCAT_CONFIG=$work/kcat.conf
 printf '%s\n' security.protocol=SASL_SSL "ssl.ca.location=$work/ca.pem" sasl.mechanism=SCRAM-SHA-512 sasl.username=admin \
   sasl.password=admin-secret > "$KCAT_CONFIG"

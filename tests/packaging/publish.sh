@@ -54,12 +54,14 @@ refuses() {
 }
 
 refuses v0.0.0 'no artifacts of version'
-# A stand-in for the arm64 image, at first without a checksum.
-arm64=ottla-$version-image-arm64.tar.gz
-printf 'FROM scratch\nCOPY gh /\n' | docker build --quiet --platform linux/arm64 -t "ottla/ottla:$version-arm64" -f - "$work/bin"
-docker save "ottla/ottla:$version-arm64" | gzip -n > "$work/artifacts/$arm64"
+# Stand-ins for the arm64 images, at first without checksums.
+for variant in '' -shell; do
+  name=ottla/ottla:$version$variant-arm64
+  printf 'FROM scratch\nCOPY gh /\n' | docker build --quiet --platform linux/arm64 -t "$name" -f - "$work/bin"
+  docker save "$name" | gzip -n > "$work/artifacts/ottla-$version-image$variant-arm64.tar.gz"
+done
 refuses "v$version" 'differ from its SHA256SUMS'
-(cd "$work/artifacts" && sha256sum "$arm64" >> SHA256SUMS)
+(cd "$work/artifacts" && sha256sum -- *-arm64.tar.gz >> SHA256SUMS)
 expect "a refusal pushes nothing" '{"repositories":[]}' "$(catalog)"
 remove_images
 publish "v$version"
@@ -69,7 +71,9 @@ remove_images
 cd "$DOWNLOADS"
 expect "the files of the release" "$(ls "$work/artifacts")" "$(ls)"
 sha256sum --check --quiet SHA256SUMS
-expect "the image's platforms" 'amd64 arm64' "$(docker buildx imagetools inspect "$image:$version" | grep -oP 'Platform: +linux/\K\w+' | paste -sd ' ')"
+for tag in "$version" "$version-shell" 8.0.0; do
+  expect "the platforms of $tag" 'amd64 arm64' "$(docker buildx imagetools inspect "$image:$tag" | grep -oP 'Platform: +linux/\K\w+' | paste -sd ' ')"
+done
 helm pull "oci://$image/charts/ottla" --version "$version" --destination "$work"
 cmp "ottla-$version.tgz" "$work/ottla-$version.tgz"
 expect "the chart's image" "$image:$version" "$(helm template "ottla-$version.tgz" | grep -oP ' image: "?\K[^"]+' | sort -u)"
@@ -89,3 +93,7 @@ for file in "$work/tested" "$work"/found/*; do
   cmp "$work/tested" "$file"
 done
 echo "the downloads have the tested binary"
+
+docker pull --quiet "$image:8.0.0"
+test_with_testcontainers "$image:8.0.0"
+echo "Testcontainers runs the published image"

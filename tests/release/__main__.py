@@ -62,6 +62,7 @@ STEPS = [
     faults("power-cuts-volatile", "power_cuts --cuts 30 --volatile-cache"),
     # After wide-matrix, whose test program it relinks.
     wide("codec"),
+    *(Step(f"platforms-{name}", f"exec tests/platforms/{name}.sh") for name in ["portable", "macos", "arm64"]),
     Step("compose", "tests/release/install.sh; exec tests/packaging/compose-build.sh"),
     *map(seeds, range(1, SEED_STEPS + 1)),
 ]

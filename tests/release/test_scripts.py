@@ -77,6 +77,6 @@ class Scripts(unittest.TestCase):
             self.write(name, f"#!/bin/sh\n{text}")
             (self.root / name).chmod(0o755)
         for step in STEPS:
-            if not any(map(step.is_named, ["scripts", "build", "wide-matrix", "wide-codec", "compose", "seeds"])):
+            if not any(map(step.is_named, ["scripts", "build", "wide-matrix", "wide-codec", "platforms", "compose", "seeds"])):
                 self.shell(f"export PATH=$PWD/target:$PATH OTTLA_CACHE=$PWD/target; {step.command}")
                 self.assertEqual(self.shell("cat target/tested; rm target/tested"), "/optimised\n", step.name)
