@@ -239,7 +239,7 @@ const NEW_MS: u64 = 5_000;
 const FILL_BYTES: usize = 128 << 10;
 /// Size of one read. It covers several small batches, or little more than the header of a large one.
 const CHUNK_BYTES: usize = 2048;
-/// Size of one read in a long run of small batches. It doubles from the first to the second, because many scans end early.
+/// Limits on the size of one read in a long run of small batches. The size starts low and doubles, because many scans end early.
 const LONG_CHUNK_BYTES_MIN: usize = 8 << 10;
 const LONG_CHUNK_BYTES_MAX: usize = 64 << 10;
 /// After this many adjacent chunks, the scan switches to long chunks.

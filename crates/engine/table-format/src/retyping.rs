@@ -14,7 +14,7 @@ use crate::source::KEY_COLUMN;
 
 const TYPE_CHARS_MAX: usize = 60;
 
-/// What keeps a field from having one column of the right type.
+/// The reason why a field is not stored in one column of the right type.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Flaw {
     /// Names the field and its columns.

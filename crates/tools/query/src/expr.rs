@@ -79,7 +79,7 @@ pub(crate) enum Op {
     Filter(usize),
     /// The results of a lambda for the elements of an array.
     Transform(usize),
-    /// What a clock in the zone shows at a time.
+    /// Converts an instant to the local time of the zone.
     ToLocal(Zone),
     FromLocal(Zone),
     Arithmetic(Arithmetic),

@@ -7,7 +7,7 @@ use crate::shapes;
 
 /// An object with this many different keys is a map, as in DuckDB.
 const KEYS_MAX: usize = 200;
-/// So is one with this many, of which a single value has at most half.
+/// An object with this many different keys is a map if no single record has more than half of them.
 const SPARSE_KEYS_MAX: usize = 64;
 /// The same, if each key has a digit.
 const NUMBERED_KEYS_MAX: usize = 12;

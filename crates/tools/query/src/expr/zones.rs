@@ -27,7 +27,7 @@ impl Zone {
         })
     }
 
-    /// As in DuckDB, a time that the clock skips or shows twice is the later one.
+    /// As in DuckDB, a local time that daylight saving time skips or repeats resolves to the later instant.
     pub(super) fn to_instant(&self, local: &Value<'_>, input: &Input<'_>) -> Value<'static> {
         convert(local, input, |local| {
             Some(
