@@ -15,7 +15,7 @@ from functools import partial
 from pathlib import Path
 
 from tests.faults.namespaces import RoutedCluster
-from tests.faults.nodes import kafka_home, run_and_exit
+from tests.support.nodes import kafka_home, run_and_exit
 
 Report = dict[str, float]
 

@@ -9,9 +9,9 @@ import time
 from collections.abc import Callable
 from pathlib import Path
 
-from tests.faults import wire
-from tests.faults.nodes import OTTLA, Cluster, free_ports, run_and_exit, until
-from tests.faults.wire import array, string
+from tests.support import wire
+from tests.support.nodes import OTTLA, Cluster, free_ports, run_and_exit, until
+from tests.support.wire import array, string
 
 API_VERSIONS, OFFSET_COMMIT = 18, 8
 CONNECTIONS, GROUPS, PARTITIONS, PRODUCERS = 900, 2_000, 100, 100_000

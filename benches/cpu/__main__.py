@@ -3,7 +3,7 @@
 import argparse
 from collections.abc import Sequence
 
-from tests.faults.nodes import run_and_exit
+from tests.support.nodes import run_and_exit
 
 from . import loads, queues, yardsticks
 from .brokers import started

@@ -21,7 +21,7 @@ from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import rsa
 
-from tests.faults.nodes import Cluster, free_ports, kafka_home, until
+from tests.support.nodes import Cluster, free_ports, kafka_home, until
 
 from . import frames
 

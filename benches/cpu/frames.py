@@ -11,7 +11,7 @@ import crc32c
 import lz4.frame
 import zstandard
 
-from tests.faults.wire import array, string
+from tests.support.wire import array, string
 
 PRODUCE, FETCH, LIST_OFFSETS, METADATA, FIND_COORDINATOR, API_VERSIONS, DESCRIBE_CONFIGS = 0, 1, 2, 3, 10, 18, 32
 SHARE_GROUP_HEARTBEAT, SHARE_FETCH = 76, 78

@@ -7,8 +7,8 @@ import time
 import uuid
 from collections.abc import Callable
 
-from tests.faults.nodes import until
-from tests.faults.wire import array, string
+from tests.support.nodes import until
+from tests.support.wire import array, string
 
 from . import frames
 from .brokers import NO_FSYNC, Broker, Connection

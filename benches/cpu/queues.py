@@ -3,8 +3,8 @@
 import struct
 import uuid
 
-from tests.faults.nodes import until
-from tests.faults.wire import string
+from tests.support.nodes import until
+from tests.support.wire import string
 
 from . import frames
 from .brokers import NAMES, Broker

@@ -8,7 +8,7 @@ import tempfile
 import time
 from pathlib import Path
 
-from tests.faults.nodes import OTTLA
+from tests.support.nodes import OTTLA
 
 from . import frames, loads
 from .brokers import started

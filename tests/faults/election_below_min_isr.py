@@ -5,7 +5,7 @@ import threading
 
 from confluent_kafka import Producer
 
-from .nodes import Cluster, read_all, run_and_exit, until, write_one_by_one
+from ..support.nodes import Cluster, read_all, run_and_exit, until, write_one_by_one
 
 
 def main() -> None:

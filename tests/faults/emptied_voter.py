@@ -10,9 +10,9 @@ import subprocess
 import sys
 import time
 
-from . import wire
+from ..support import wire
+from ..support.nodes import Cluster, read_all, run_and_exit, until, write_one_by_one
 from .damage.operator_trials import ELECTION_SECONDS, copy_visible_files
-from .nodes import Cluster, read_all, run_and_exit, until, write_one_by_one
 
 INTACT, EMPTIED, LAGGING = 0, 1, 2
 WIPES = {

@@ -26,9 +26,9 @@ from confluent_kafka import (
     TopicPartition,
 )
 
-from . import wire
+from ..support import wire
+from ..support.nodes import kafka_home, read_all, until
 from .namespaces import REGISTRY_PORT, RoutedCluster, ip_address
-from .nodes import kafka_home, read_all, until
 
 # Short timeouts, so that a client retries and reconnects during a fault.
 IMPATIENT = {

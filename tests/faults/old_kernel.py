@@ -2,8 +2,8 @@
 
 from confluent_kafka import Producer
 
+from ..support.nodes import Cluster, read_all, run_and_exit
 from . import seccomp
-from .nodes import Cluster, read_all, run_and_exit
 
 RECORDS = 100_000
 

@@ -11,9 +11,9 @@ from dataclasses import dataclass, replace
 from itertools import cycle
 from pathlib import Path
 
+from ..support.nodes import Cluster
 from . import seccomp
 from .disk import Disk, change_boot_id
-from .nodes import Cluster
 from .volatile_disk import DriveOptions, VolatileDisk
 
 # The flush journal's format is in docs/formats.md.

@@ -24,9 +24,9 @@ from itertools import cycle
 
 from confluent_kafka import KafkaException
 
+from ..support.nodes import run_and_exit, until
 from . import power_cut_workloads as workloads
 from .disk import enter_private_mount_namespace
-from .nodes import run_and_exit, until
 from .power_cut_clusters import ClusterOnDisks, ClusterOnVolatileDrives, Machines
 from .power_cut_workloads import Workload
 from .volatile_disk import DriveOptions

@@ -8,7 +8,7 @@ from contextlib import nullcontext
 from functools import partial
 
 from ..faults.disk import enter_private_mount_namespace
-from ..faults.nodes import Cluster, run_and_exit
+from ..support.nodes import Cluster, run_and_exit
 from . import brokers, groups, healthy, producers
 from .clusters import FragileCluster, SecuredCluster
 from .stage import Stage, repeating

@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
-from ..faults.nodes import until
+from ..support.nodes import until
 from .clusters import CONNECTIONS_MAX, FragileCluster
 from .stage import TIMEOUT_S, Stage
 

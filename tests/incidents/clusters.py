@@ -5,7 +5,7 @@ import time
 from pathlib import Path
 
 from ..faults.disk import Disk
-from ..faults.nodes import Cluster, free_ports
+from ..support.nodes import Cluster, free_ports
 
 CONNECTIONS_MAX = 200
 

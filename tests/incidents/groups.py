@@ -9,7 +9,7 @@ from typing import Any
 
 from confluent_kafka import Producer
 
-from ..faults.nodes import until
+from ..support.nodes import until
 from .stage import OLD_S, TIMEOUT_S, Finding, Stage, ago, old
 
 

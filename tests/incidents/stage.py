@@ -14,7 +14,7 @@ from typing import Any
 
 from confluent_kafka import Consumer, KafkaException, Message, Producer
 
-from ..faults.nodes import OTTLA, ROOT, Cluster, until
+from ..support.nodes import OTTLA, ROOT, Cluster, until
 
 TIMEOUT_S = 420
 # Records of this age make a group far behind as soon as it is overdue.

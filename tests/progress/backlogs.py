@@ -2,7 +2,7 @@
 
 from collections.abc import Callable
 
-from ..faults.nodes import Cluster
+from ..support.nodes import Cluster
 from .transfers import (
     LOCAL_COST_MAX,
     MB,

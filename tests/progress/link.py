@@ -9,7 +9,7 @@ import time
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 
-from ..faults.wire import Address, host_port
+from ..support.wire import Address, host_port
 from .gate import Gate
 
 ROUND_TRIP_S = 0.07

@@ -5,8 +5,8 @@ import json
 import socket
 from collections.abc import Iterator
 
-from ..faults import wire
-from ..faults.nodes import Cluster, until
+from ..support import wire
+from ..support.nodes import Cluster, until
 from .link import Exchange, Link, frames
 from .transfers import COST_MAX, MB, STALL_S, Backlog, follow, log_bytes, ottla
 

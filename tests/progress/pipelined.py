@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from confluent_kafka import Consumer, Producer, TopicPartition
 
-from ..faults.nodes import Cluster, free_ports, run_and_exit, until
+from ..support.nodes import Cluster, free_ports, run_and_exit, until
 from .link import Exchange, Link
 
 TOPIC, FETCH, TIMEOUT_S = "orders", 1, 120

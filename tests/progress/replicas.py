@@ -10,8 +10,8 @@ import time
 from collections.abc import Iterator
 from pathlib import Path
 
-from ..faults import wire
-from ..faults.nodes import Cluster, until
+from ..support import wire
+from ..support.nodes import Cluster, until
 from .transfers import (
     COST_MAX,
     LOCAL_COST_MAX,

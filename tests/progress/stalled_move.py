@@ -2,7 +2,7 @@
 
 import time
 
-from ..faults.nodes import Cluster, until
+from ..support.nodes import Cluster, until
 from .transfers import MB, Backlog, ottla
 
 RATE = "leader.replication.throttled.rate"

@@ -5,7 +5,7 @@ import sys
 from collections.abc import Callable
 from functools import partial
 
-from ..faults.nodes import Cluster, until
+from ..support.nodes import Cluster, until
 from .bucket import Bucket
 from .transfers import COST_MAX, MB, Backlog, costing, log_bytes, ottla, restart
 

@@ -4,7 +4,7 @@ import argparse
 from contextlib import closing
 from functools import partial
 
-from ..faults.nodes import IS_KAFKA, run_and_exit
+from ..support.nodes import IS_KAFKA, run_and_exit
 from . import operations, securing
 from .clients import CLIENTS
 from .cluster import RackCluster

@@ -26,7 +26,7 @@ from datetime import UTC, datetime
 from typing import IO
 
 from ..clients.aged.programs import CACHE
-from ..faults.nodes import ROOT, kafka_home
+from ..support.nodes import ROOT, kafka_home
 from .clients import UNPARTITIONED_ROLES, Client
 from .cluster import IDLE_GROUPS, PARTITIONS, RACK, RackCluster, write_properties
 

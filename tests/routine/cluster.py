@@ -7,8 +7,8 @@ from collections import defaultdict
 from pathlib import Path
 
 from ..docs.ports import free_ports
-from ..faults import wire
-from ..faults.nodes import OTTLA, Cluster, until
+from ..support import wire
+from ..support.nodes import OTTLA, Cluster, until
 
 # The limit of every wait for the cluster. Only a failure reaches it.
 TIMEOUT_S = 300

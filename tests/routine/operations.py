@@ -2,7 +2,7 @@
 
 import time
 
-from ..faults.nodes import until
+from ..support.nodes import until
 from .cluster import NEW_NODE, PARTITIONS, RACK_NODE, TIMEOUT_S, WAIT
 from .judge import Judge
 

@@ -8,8 +8,8 @@ import urllib.request
 from functools import partial
 
 from ..docs.pages import find_block
-from ..faults import wire
-from ..faults.nodes import until
+from ..support import wire
+from ..support.nodes import until
 from .applications import USER
 from .cluster import TIMEOUT_S, RackCluster
 from .judge import Judge

@@ -10,7 +10,7 @@ import argparse
 import itertools
 import resource
 
-from ..faults.nodes import run_and_exit
+from ..support.nodes import run_and_exit
 from .cluster import RackedCluster
 from .report import Report
 from .scenario import Scenario

@@ -12,8 +12,8 @@ from collections.abc import Callable
 from contextlib import closing
 from functools import partial
 
-from ..faults import wire
-from ..faults.nodes import Cluster, free_ports, until
+from ..support import wire
+from ..support.nodes import Cluster, free_ports, until
 from .usage import MIB, Meter
 
 CONTROLLERS, REPLICAS, MIN_ISR = 3, 3, 2

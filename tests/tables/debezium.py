@@ -18,7 +18,7 @@ from decimal import Decimal
 from pathlib import Path
 from typing import Any
 
-from ..faults.nodes import free_ports, kafka_home, until
+from ..support.nodes import free_ports, kafka_home, until
 from .lake import Lake, Row, assert_same, stored
 from .servers import jars, running
 

@@ -11,7 +11,7 @@ from pathlib import Path
 
 from confluent_kafka import Producer
 
-from ..faults.nodes import OTTLA, read_all, until
+from ..support.nodes import OTTLA, read_all, until
 from .lake import Lake, assert_same
 from .values import avro, record
 

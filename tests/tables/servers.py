@@ -13,7 +13,7 @@ from pathlib import Path
 
 from pyarrow.fs import S3FileSystem
 
-from ..faults.nodes import free_ports
+from ..support.nodes import free_ports
 from .lake import await_http
 
 CACHE = Path(os.environ.get("OTTLA_CACHE", Path.home() / ".cache/ottla"))

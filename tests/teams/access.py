@@ -8,7 +8,7 @@ import time
 
 from confluent_kafka import KafkaError, Producer
 
-from ..faults.nodes import OTTLA, until
+from ..support.nodes import OTTLA, until
 from .provider import Provider
 from .shared import SharedCluster, Shell, request
 

@@ -22,7 +22,7 @@ from confluent_kafka.admin import (
     ResourceType,
 )
 
-from ..faults.nodes import kafka_home
+from ..support.nodes import kafka_home
 from .provider import Provider
 from .shared import SharedCluster
 

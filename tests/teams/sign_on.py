@@ -5,7 +5,7 @@ import json
 import time
 from urllib.parse import urlsplit
 
-from ..faults.nodes import until
+from ..support.nodes import until
 from .provider import Provider
 from .shared import Response, SharedCluster, Shell, request
 

@@ -14,7 +14,7 @@ from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from pathlib import Path
 
-from ..faults.nodes import OTTLA, Cluster, run_and_exit
+from ..support.nodes import OTTLA, Cluster, run_and_exit
 from .cluster import MixedCluster
 from .features.access import Access
 from .features.base import Feature

@@ -5,7 +5,7 @@ import os
 import sys
 import threading
 
-from ..faults.nodes import Cluster
+from ..support.nodes import Cluster
 from .cluster import TIMEOUT_S
 
 LIMIT_S = 4 * TIMEOUT_S

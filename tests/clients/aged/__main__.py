@@ -14,7 +14,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
 from unittest.mock import patch
 
-from tests.faults import nodes
+from tests.support import nodes
 
 from .aging import FAST_AGING, age
 from .broker import Broker

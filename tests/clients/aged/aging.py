@@ -2,7 +2,7 @@
 
 from concurrent.futures import ThreadPoolExecutor
 
-from tests.faults.nodes import IS_KAFKA, until
+from tests.support.nodes import IS_KAFKA, until
 
 from .broker import TIMEOUT_S, TOPIC, Broker
 from .logs import Log

@@ -9,8 +9,8 @@ from collections.abc import Mapping
 from contextlib import closing
 from typing import Self
 
-from tests.faults import wire
-from tests.faults.nodes import IS_KAFKA, Cluster, free_ports, until
+from tests.support import wire
+from tests.support.nodes import IS_KAFKA, Cluster, free_ports, until
 
 LIST_OFFSETS, OFFSET_FETCH, FIND_COORDINATOR, DELETE_RECORDS, INCREMENTAL_ALTER_CONFIGS = 2, 9, 10, 21, 44
 TOPIC, GROUP = 2, 32

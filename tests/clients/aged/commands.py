@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterator
 from functools import partial
 from pathlib import Path
 
-from tests.faults.nodes import ROOT, kafka_home
+from tests.support.nodes import ROOT, kafka_home
 
 from .broker import EARLIEST, Broker
 from .programs import CACHE, Command, Consumer

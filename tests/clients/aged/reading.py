@@ -7,7 +7,7 @@ from contextlib import ExitStack
 from dataclasses import dataclass
 from itertools import zip_longest
 
-from tests.faults.nodes import IS_KAFKA
+from tests.support.nodes import IS_KAFKA
 
 from .broker import EARLIEST, GROUP, LATEST, Broker
 from .clients import UNCOMMITTED, Client

@@ -9,8 +9,8 @@ from typing import NamedTuple
 
 from kafka.record.default_records import DefaultRecordBatchBuilder
 
-from tests.faults import wire
-from tests.faults.nodes import until
+from tests.support import wire
+from tests.support.nodes import until
 
 from .broker import FIND_COORDINATOR, LATEST, TIMEOUT_S, Broker, partition
 

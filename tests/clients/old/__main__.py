@@ -16,8 +16,8 @@ from tests.clients.aged.aging import CLEANER_PAUSED, FAST_AGING, wait_until_remo
 from tests.clients.aged.broker import OFFSET_FETCH, TOPIC, Broker, partition
 from tests.clients.aged.programs import CACHE
 from tests.clients.aged.writer import Writer
-from tests.faults import wire
-from tests.faults.nodes import run_and_exit, until
+from tests.support import wire
+from tests.support.nodes import run_and_exit, until
 
 PROGRAMS = Path(__file__).parent / "programs"
 HOME = CACHE / "old-clients"

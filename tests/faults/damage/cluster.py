@@ -8,8 +8,8 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
+from ...support.nodes import Cluster
 from ..disk import Disk, change_boot_id
-from ..nodes import Cluster
 from . import requests
 from .ledger import TOPICS, Log, logs_of
 

@@ -7,8 +7,8 @@ import time
 from collections.abc import Iterator
 from pathlib import Path
 
-from .. import wire
-from ..nodes import read_all, until
+from ...support import wire
+from ...support.nodes import read_all, until
 from . import requests
 from .cluster import VICTIM
 from .files import METADATA_LOG, segments

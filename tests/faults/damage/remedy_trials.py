@@ -6,7 +6,7 @@ import time
 from collections.abc import Iterator
 from pathlib import Path
 
-from ..nodes import until
+from ...support.nodes import until
 from . import doctor
 from .checks import Checks
 from .cluster import VICTIM, copy

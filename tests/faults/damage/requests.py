@@ -3,8 +3,8 @@
 import struct
 from collections.abc import Iterator
 
-from .. import wire
-from ..nodes import Cluster
+from ...support import wire
+from ...support.nodes import Cluster
 from .ledger import Log
 
 LIST_OFFSETS, OFFSET_COMMIT, OFFSET_FETCH, DELETE_RECORDS, INIT_PRODUCER_ID, ELECT_LEADERS = 2, 8, 9, 21, 22, 43

@@ -23,14 +23,13 @@ from confluent_kafka.admin import AdminClient
 
 from tests.neighbours.harness import (
     TIMEOUT_S,
-    Cluster,
+    NeighbourCluster,
     check,
-    free_ports,
     kill,
-    start_cluster,
     wait_until,
     write_properties,
 )
+from tests.support.nodes import free_ports
 
 KAFKA_HOME, PLUGIN_PATH, POSTGRES_BIN = map(Path, sys.argv[1:4])
 TOPIC = "db.public.t"
@@ -44,7 +43,7 @@ def sql(port: int, statements: str) -> None:
 
 
 @contextlib.contextmanager
-def start_postgres(cluster: Cluster) -> Iterator[int]:
+def start_postgres(cluster: NeighbourCluster) -> Iterator[int]:
     """Runs PostgreSQL and yields its port."""
     [port] = free_ports(1)
     with tempfile.TemporaryDirectory(prefix="ottla-postgres-") as directory:
@@ -53,12 +52,12 @@ def start_postgres(cluster: Cluster) -> Iterator[int]:
         if os.geteuid() == 0:
             shutil.chown(directory, "nobody")
             options["user"] = "nobody"
-        initdb = cluster.spawn(
+        initdb = cluster.launch(
             "postgres", [POSTGRES_BIN / "initdb", "-N", "-A", "trust", "-U", "postgres", directory], **options
         )
         check("initdb succeeds", initdb.wait(), 0)
         arguments = ["-D", directory, "-k", directory, "-h", "127.0.0.1", "-p", port, "-c", "wal_level=logical"]
-        server = cluster.spawn("postgres", [POSTGRES_BIN / "postgres", *arguments], **options)
+        server = cluster.launch("postgres", [POSTGRES_BIN / "postgres", *arguments], **options)
         try:
             is_ready = [str(POSTGRES_BIN / "pg_isready"), "-q", "-h", "127.0.0.1", "-p", str(port), "-U", "postgres"]
             wait_until("PostgreSQL is up", lambda: subprocess.call(is_ready) == 0, server)
@@ -72,10 +71,10 @@ def start_postgres(cluster: Cluster) -> Iterator[int]:
 class Worker:
     """A distributed Connect worker."""
 
-    def __init__(self, cluster: Cluster) -> None:
+    def __init__(self, cluster: NeighbourCluster) -> None:
         self.cluster = cluster
         self.url = f"http://127.0.0.1:{free_ports(1)[0]}"
-        self.properties = cluster.directory / "worker.properties"
+        self.properties = cluster.dir / "worker.properties"
         settings = {
             "bootstrap.servers": cluster.bootstrap,
             "group.id": "connect",
@@ -97,7 +96,7 @@ class Worker:
 
     def start(self) -> None:
         command = [KAFKA_HOME / "bin/connect-distributed.sh", self.properties]
-        self.process = self.cluster.spawn("connect", command, env={**os.environ, "KAFKA_HEAP_OPTS": "-Xmx500m"})
+        self.process = self.cluster.launch("connect", command, env={**os.environ, "KAFKA_HEAP_OPTS": "-Xmx500m"})
 
     def request(self, method: str, path: str, body: Mapping[str, object] | None = None) -> Any:
         """Calls the connector's REST API."""
@@ -110,7 +109,7 @@ class Worker:
             return json.loads(response.read() or "{}")
 
 
-def connector_config(cluster: Cluster, postgres_port: int) -> dict[str, object]:
+def connector_config(cluster: NeighbourCluster, postgres_port: int) -> dict[str, object]:
     return {
         "connector.class": "io.debezium.connector.postgresql.PostgresConnector",
         "plugin.name": "pgoutput",
@@ -145,14 +144,14 @@ def change_rows(port: int, ids: range) -> dict[int, list[str]]:
     return {n: ["c"] + ["u"] * (n % 2 == 0) + ["d", "tombstone"] * (n % 5 == 0) for n in ids}
 
 
-def read_events(cluster: Cluster) -> dict[int, list[str]]:
+def read_events(cluster: NeighbourCluster) -> dict[int, list[str]]:
     events = collections.defaultdict(list)
     for key, value in cluster.read(TOPIC):
         events[json.loads(key or b"")["id"]].append(json.loads(value)["op"] if value else "tombstone")
     return events
 
 
-def run(cluster: Cluster, port: int) -> None:
+def run(cluster: NeighbourCluster, port: int) -> None:
     sql(
         port,
         f"create table t (id int primary key, v int); insert into t select n, 0 from generate_series(0, {ROWS - 1}) n",
@@ -193,5 +192,5 @@ def run(cluster: Cluster, port: int) -> None:
 
 
 if __name__ == "__main__":
-    with start_cluster() as started, start_postgres(started) as started_port:
+    with NeighbourCluster() as started, start_postgres(started) as started_port:
         run(started, started_port)

@@ -16,11 +16,10 @@ from confluent_kafka.admin import NewTopic
 from tests.neighbours.harness import (
     JVM_OPTIONS,
     TIMEOUT_S,
-    Cluster,
+    NeighbourCluster,
     check,
     kill,
     log,
-    start_cluster,
     wait_until,
 )
 
@@ -31,12 +30,12 @@ PARTITIONS = 6
 STALL_CHECKPOINT = 6
 
 
-def newest_checkpoint(cluster: Cluster) -> tuple[int, Path | None]:
-    completed = (path.parent for path in cluster.directory.glob("checkpoints/*/chk-*/_metadata"))
+def newest_checkpoint(cluster: NeighbourCluster) -> tuple[int, Path | None]:
+    completed = (path.parent for path in cluster.dir.glob("checkpoints/*/chk-*/_metadata"))
     return max(((int(path.name.removeprefix("chk-")), path) for path in completed), default=(0, None))
 
 
-def start_job(cluster: Cluster, parallelism: int, stall: int = -1) -> subprocess.Popen[bytes]:
+def start_job(cluster: NeighbourCluster, parallelism: int, stall: int = -1) -> subprocess.Popen[bytes]:
     """Starts the job, from the newest checkpoint if there is one."""
     number, path = newest_checkpoint(cluster)
     log(f"starting the job with parallelism {parallelism} from checkpoint {number}")
@@ -44,36 +43,36 @@ def start_job(cluster: Cluster, parallelism: int, stall: int = -1) -> subprocess
         *JVM_OPTIONS,
         "-Xmx700m",
         "--add-opens=java.base/java.util=ALL-UNNAMED",
-        f"-Djava.io.tmpdir={cluster.directory}",
+        f"-Djava.io.tmpdir={cluster.dir}",
         "-Dorg.slf4j.simpleLogger.showDateTime=true",
         "-Dorg.slf4j.simpleLogger.log.org.apache.kafka=warn",
     ]
-    arguments = [cluster.bootstrap, cluster.directory / "checkpoints", ",".join(STRATEGIES), parallelism, stall]
-    return cluster.spawn("flink", ["java", *options, "-cp", CLASS_PATH, "Job", *arguments, *([path] if path else [])])
+    arguments = [cluster.bootstrap, cluster.dir / "checkpoints", ",".join(STRATEGIES), parallelism, stall]
+    return cluster.launch("flink", ["java", *options, "-cp", CLASS_PATH, "Job", *arguments, *([path] if path else [])])
 
 
-def wait_for_checkpoints(cluster: Cluster, job: subprocess.Popen[bytes], count: int) -> None:
+def wait_for_checkpoints(cluster: NeighbourCluster, job: subprocess.Popen[bytes], count: int) -> None:
     goal = newest_checkpoint(cluster)[0] + count
     wait_until(f"checkpoint {goal} is complete", lambda: newest_checkpoint(cluster)[0] >= goal, job)
 
 
-def committed_offsets(cluster: Cluster, strategy: str) -> int:
+def committed_offsets(cluster: NeighbourCluster, strategy: str) -> int:
     """Returns the sum of the offsets that the source has committed."""
     with contextlib.closing(Consumer({**cluster.client_config(), "group.id": f"flink-{strategy}"})) as consumer:
         partitions = [TopicPartition("in", partition) for partition in range(PARTITIONS)]
         return sum(partition.offset for partition in consumer.committed(partitions, TIMEOUT_S))
 
 
-def produce_input(cluster: Cluster) -> None:
+def produce_input(cluster: NeighbourCluster) -> None:
     topics = ["in", *(f"out-{strategy}" for strategy in STRATEGIES)]
-    cluster.create_topics([NewTopic(topic, PARTITIONS, cluster.size) for topic in topics])
+    cluster.create_topics([NewTopic(topic, PARTITIONS, len(cluster.nodes)) for topic in topics])
     producer = Producer({**cluster.client_config(), "enable.idempotence": True})
     for number in range(RECORDS):
         producer.produce("in", str(number), partition=number % PARTITIONS)
     check("no input record is unsent", producer.flush(TIMEOUT_S), 0)
 
 
-def run(cluster: Cluster) -> None:
+def run(cluster: NeighbourCluster) -> None:
     produce_input(cluster)
 
     job = start_job(cluster, parallelism=2, stall=STALL_CHECKPOINT)
@@ -81,19 +80,19 @@ def run(cluster: Cluster) -> None:
     # Lets the records after the checkpoint reach the broker, in transactions that must be aborted.
     time.sleep(2)
     kill(job)
-    for node in range(cluster.size):
+    for node in cluster.nodes:
         cluster.crash(node)
 
     job = start_job(cluster, parallelism=3)
     for turn in range(2):
         wait_for_checkpoints(cluster, job, 2)
-        cluster.crash(turn % cluster.size)
+        cluster.crash(turn % len(cluster.nodes))
     wait_for_checkpoints(cluster, job, 2)
     kill(job)
 
     job = start_job(cluster, parallelism=2)
     wait_for_checkpoints(cluster, job, 2)
-    cluster.crash(cluster.size - 1)
+    cluster.crash(cluster.nodes[-1])
     wait_until("offsets are committed", lambda: all(committed_offsets(cluster, s) == RECORDS for s in STRATEGIES), job)
     wait_until("output is committed", lambda: all(len(cluster.read(f"out-{s}")) >= RECORDS for s in STRATEGIES), job)
     kill(job)
@@ -105,5 +104,5 @@ def run(cluster: Cluster) -> None:
 
 
 if __name__ == "__main__":
-    with start_cluster(int(os.environ.get("NODES", "1"))) as started:
+    with NeighbourCluster(int(os.environ.get("NODES", "1"))) as started:
         run(started)

@@ -17,10 +17,9 @@ from pyspark.sql import DataFrame, SparkSession
 from tests.neighbours.harness import (
     JVM_OPTIONS,
     TIMEOUT_S,
-    Cluster,
+    NeighbourCluster,
     check,
     kill,
-    start_cluster,
     wait_until,
 )
 
@@ -33,7 +32,7 @@ COMPACTED_VALUES = [*range(150, 200), 999]
 class Input:
     """Writes the topics that Spark reads."""
 
-    def __init__(self, cluster: Cluster) -> None:
+    def __init__(self, cluster: NeighbourCluster) -> None:
         self.cluster = cluster
         self.committed: list[int] = []
         self.producer = Producer({**cluster.client_config(), "compression.type": "lz4", "enable.idempotence": True})
@@ -159,7 +158,7 @@ def check_streams(spark: SparkSession, source: Input) -> None:
         )
 
     def writer(frame: DataFrame, sink: str, name: str, **options: str) -> Any:
-        checkpoint = str(cluster.directory / f"{name}-checkpoint")
+        checkpoint = str(cluster.dir / f"{name}-checkpoint")
         return (
             frame.selectExpr("cast(value as string)")
             .writeStream.format(sink)
@@ -168,10 +167,10 @@ def check_streams(spark: SparkSession, source: Input) -> None:
 
     def file_writers() -> list[Any]:
         frames = {"plain": load("plain", maxOffsetsPerTrigger=600), "txn": load("txn", **READ_COMMITTED)}
-        return [writer(frame, "text", name, path=str(cluster.directory / name)) for name, frame in frames.items()]
+        return [writer(frame, "text", name, path=str(cluster.dir / name)) for name, frame in frames.items()]
 
     def files() -> list[list[int]]:
-        return [numbers_of(spark.read.text(str(cluster.directory / name))) for name in ("plain", "txn")]
+        return [numbers_of(spark.read.text(str(cluster.dir / name))) for name in ("plain", "txn")]
 
     with source.open_transaction(10):
         for pending in file_writers():
@@ -205,14 +204,14 @@ def check_streams(spark: SparkSession, source: Input) -> None:
     check("stream into a topic", sorted(set(cluster.read_numbers("streamed"))), list(range(2000)))
 
 
-def run(cluster: Cluster) -> None:
+def run(cluster: NeighbourCluster) -> None:
     source = Input(cluster)
     source.fill()
-    with start_spark(cluster.directory, Path(sys.argv[1])) as spark:
+    with start_spark(cluster.dir, Path(sys.argv[1])) as spark:
         check_batches(spark, source)
         check_streams(spark, source)
 
 
 if __name__ == "__main__":
-    with start_cluster(overrides={"log.cleaner.backoff.ms": 500}) as started:
+    with NeighbourCluster(config={"log.cleaner.backoff.ms": 500}) as started:
         run(started)

@@ -7,24 +7,23 @@ import sys
 
 from tests.neighbours.harness import (
     JVM_OPTIONS,
-    Cluster,
+    NeighbourCluster,
     check,
     log,
-    start_cluster,
     wait_until,
 )
 
 
-def run(cluster: Cluster) -> None:
+def run(cluster: NeighbourCluster) -> None:
     settings = [
         f"--spring.kafka.bootstrap-servers={cluster.bootstrap}",
         "--spring.kafka.consumer.auto-offset-reset=earliest",
         "--logging.level.org.apache.kafka=warn",
     ]
-    app = cluster.spawn("spring", ["java", *JVM_OPTIONS, "-Xmx400m", "-cp", sys.argv[1], "app.App", *settings])
+    app = cluster.launch("spring", ["java", *JVM_OPTIONS, "-Xmx400m", "-cp", sys.argv[1], "app.App", *settings])
 
     def output() -> list[str]:
-        return (cluster.directory / "spring.log").read_text(errors="replace").splitlines()
+        return (cluster.dir / "spring.log").read_text(errors="replace").splitlines()
 
     wait_until("transactions are in progress", lambda: "CRASH" in output(), app)
     cluster.crash(0)
@@ -36,5 +35,5 @@ def run(cluster: Cluster) -> None:
 
 
 if __name__ == "__main__":
-    with start_cluster() as started:
+    with NeighbourCluster() as started:
         run(started)

@@ -4,7 +4,7 @@ import struct
 
 from confluent_kafka import Consumer, TopicPartition
 
-from ...faults import wire
+from ...support import wire
 from ..checks import eventually
 from ..cluster import DAY_MS, SPREAD, TIMEOUT_S
 from .base import Feature

@@ -2,7 +2,7 @@
 
 from confluent_kafka import Consumer, Producer, TopicPartition
 
-from ...faults.nodes import read_all
+from ...support.nodes import read_all
 from ..checks import eventually
 from ..cluster import DAY_MS, SPREAD, TIMEOUT_S
 from .base import Feature

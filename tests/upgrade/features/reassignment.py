@@ -1,7 +1,7 @@
 """A replica move that a throttle keeps unfinished during each restart."""
 
-from ...faults.nodes import read_all
 from ...progress.transfers import MB, Backlog
+from ...support.nodes import read_all
 from ..checks import eventually
 from .base import Feature
 

@@ -5,8 +5,8 @@ from collections.abc import Iterator
 
 from confluent_kafka import Consumer, KafkaException
 
-from ...faults.nodes import until
 from ...faults.power_cut_workloads import Records, number_in
+from ...support.nodes import until
 from ..checks import eventually
 from ..cluster import DAY_MS, TIMEOUT_S, MixedCluster
 

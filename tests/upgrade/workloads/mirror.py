@@ -2,9 +2,9 @@
 
 from collections.abc import Iterator
 
-from ...faults.nodes import Cluster, read_all
 from ...faults.power_cut_workloads import PARTITIONS, Records
 from ...progress.transfers import ottla
+from ...support.nodes import Cluster, read_all
 from ..checks import assert_refused, eventually
 from ..cluster import MixedCluster
 

@@ -83,7 +83,7 @@ class Cluster:
         self.brokers = self.nodes[controllers:]
         self.config = dict(config or {})
         self.kafka = kafka_home() if IS_KAFKA else None
-        self.dir = Path(tempfile.mkdtemp(prefix="ottla-faults-"))
+        self.dir = Path(tempfile.mkdtemp(prefix="ottla-nodes-"))
         self.keep = False
         # For nodes that do not run OTTLA_BIN. A change applies at the node's next start.
         self.binaries: dict[int, Path] = {}
