@@ -44,7 +44,9 @@ fn check(worker: Tool, polled_max: i64) {
         deliveries.iter().all(|[_, _, age_ms, polled]| *age_ms >= DELAY_MS && *polled <= polled_max),
         "{output}"
     );
-    let (of_key, others): (Vec<_>, Vec<_>) = deliveries.into_iter().partition(|[offset, ..]| *offset < 3);
+    let (of_key, mut others): (Vec<_>, Vec<_>) = deliveries.into_iter().partition(|[offset, ..]| *offset < 3);
+    // Jobs without a key have no order. One that is read later can become due a few milliseconds earlier.
+    others.sort_unstable();
     assert!(others.iter().map(|it| (it[0], it[1])).eq((3..203).map(|offset| (offset, 1))), "{output}");
     assert_eq!(of_key.iter().map(|it| (it[0], it[1])).collect::<Vec<_>>(), [(1, 1), (1, 2), (1, 3), (2, 1)]);
     assert!(of_key[1][2] - of_key[0][2] >= 500 && of_key[2][2] - of_key[1][2] >= 1_000, "{of_key:?}");

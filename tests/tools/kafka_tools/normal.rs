@@ -33,7 +33,9 @@ fn lines(text: &str, names: &Names, rules: Rules) -> Vec<String> {
     let text = text.replace(&names.bootstrap, "{bootstrap}");
     let ports = names.bootstrap.split(',').map(|address| address.rsplit(':').next().expect("a port"));
     let ports = ports.collect::<Vec<_>>().join("|");
-    let text = regex(&format!("(?-u:\\b)({ports})(?-u:\\b)")).replace_all(&text, "{port}").into_owned();
+    // Only after the host, because a port can equal another number in the output, such as a timeout of 30000 ms.
+    let port_column = regex(&format!("(127[.]0[.]0[.]1 +)({ports})(?-u:\\b)"));
+    let text = port_column.replace_all(&text, "${1}{port}").into_owned();
     let text = names.logs.iter().fold(text, |text, log| text.replace(log, "{log}"));
     let text = text.replace(&names.dir, "{dir}");
     let is_frame = |line: &&str| line.starts_with("\tat ") || line.starts_with("\t... ");
@@ -178,8 +180,8 @@ fn ids_times_ports_and_paths_are_replaced() {
         "at {date}, {time} 1000000000001"
     );
     assert_eq!(
-        shown("127.0.0.1:4711,127.0.0.1:4712 4712 /tmp/a/x /tmp/b/y", rules),
-        "{bootstrap} {port} {dir}/x {log}/y"
+        shown("127.0.0.1:4711,127.0.0.1:4712 127.0.0.1 4712 ms=4712 /tmp/a/x /tmp/b/y", rules),
+        "{bootstrap} 127.0.0.1 {port} ms=4712 {dir}/x {log}/y"
     );
     assert_eq!(shown("a\n\tat X.java\nb", rules), "a/b");
     assert_eq!(
