@@ -92,14 +92,16 @@ impl Log {
             }
         }
         let due = by_age.into_iter().chain(by_size).min().map(|since| (self.released_at(since), index));
-        let mut work = self.due_work(due, high_watermark, now);
-        if let Some(work) = &mut work {
+        let Some(work) = self.due_work(due, high_watermark, now) else { return Ok(None) };
+        // Rust 1.95 miscompiles this at `opt-level = 3` if it is written with `Option::take_if` and `Option::or`.
+        let obstacle = match work.obstacle {
             // An open transaction does not protect a segment.
-            work.obstacle.take_if(|it| matches!(it, Obstacle::OpenTransaction(_)));
-            work.obstacle =
-                work.obstacle.or((is_future && by_size.is_none()).then_some(Obstacle::FutureTimestamp));
-        }
-        Ok(work)
+            None | Some(Obstacle::OpenTransaction(_)) => {
+                (is_future && by_size.is_none()).then_some(Obstacle::FutureTimestamp)
+            }
+            other => other,
+        };
+        Ok(Some(DueWork { obstacle, ..work }))
     }
 
     /// Returns the compaction that `min.cleanable.dirty.ratio` calls for.

@@ -7,7 +7,7 @@ use parking_lot::Mutex;
 
 use super::batches::{BatchOf, DIR, NOW, contents, flush, hint, new_log, open};
 use crate::fs::{Fs, Open};
-use crate::log::{CleanupPolicy, Expired, Log, LogConfig};
+use crate::log::{CleanupPolicy, Expired, Log, LogConfig, Obstacle};
 use crate::sim_fs::SimFs;
 
 const EPOCH: LeaderEpoch = LeaderEpoch(3);
@@ -60,6 +60,19 @@ fn names(fs: &SimFs, part: &str) -> Vec<String> {
 
 fn ms(retention_ms: i64) -> LogConfig {
     LogConfig { retention_ms, ..LogConfig::default() }
+}
+
+#[test]
+fn a_timestamp_in_the_future_is_reported_as_the_obstacle_to_retention() {
+    let now = Millis(NOW.0 + 10_000);
+    let obstacle = |timestamp: i64, high_watermark: Offset| {
+        let fs = disk();
+        let mut log = log_of(&fs, &[timestamp, 1_000], &ms(500));
+        log.due_retention(high_watermark, now).unwrap().expect("retention is due").obstacle
+    };
+    assert_eq!(obstacle(now.0 + 1, END), Some(Obstacle::FutureTimestamp));
+    assert_eq!(obstacle(now.0 + 1, Offset(0)), Some(Obstacle::Uncommitted(Offset(0))));
+    assert_eq!(obstacle(1_000, END), None);
 }
 
 #[test]
