@@ -4,6 +4,8 @@
 
 mod key_scan;
 
+use std::ops::ControlFlow;
+
 use log_config::{LogConfig, TopicCompression};
 use model::{BatchHeader, Millis, Offset, clamp};
 
@@ -57,6 +59,17 @@ pub(super) struct RunOutcome {
 struct FirstChange {
     base_offset: Offset,
     replacement: Option<(BatchHeader, Vec<u8>)>,
+}
+
+impl FirstChange {
+    /// Returns the verdict on a batch that the filter has seen, or `None` for a later one.
+    fn verdict_on(&self, batch: &BatchHeader) -> Option<Verdict<'_>> {
+        (batch.base_offset <= self.base_offset).then(|| match &self.replacement {
+            _ if batch.base_offset < self.base_offset => Verdict::Unchanged,
+            Some((header, bytes)) => Verdict::Rewritten(*header, bytes),
+            None => Verdict::Removed,
+        })
+    }
 }
 
 /// A run in progress.
@@ -173,28 +186,27 @@ impl<'a> Run<'a> {
         let last_batch = self.last_batch_of(std::slice::from_ref(segment))?;
         let sealed = self.sealed(segment)?;
         let has_gap_index = sealed.extent.offset_check.as_ref().is_some_and(OffsetCheck::is_current);
-        let mut reader = BatchReader::new(&sealed, &mut self.window, self.pace);
         let mut end = segment.base_offset;
-        while let Some((header, batch)) = reader.next()? {
-            if self.pace.is_stopping() {
-                return Err(CleanError::Stopping);
-            }
-            let replacement = match filter.filter(&header, batch, header.base_offset == last_batch) {
-                Ok(Verdict::Unchanged) if has_gap_index || header.base_offset == end => {
+        let mut first_change = None;
+        self.filter_segment(&sealed, last_batch, None, filter, |header, batch, verdict| {
+            let replacement = match verdict {
+                Verdict::Unchanged if has_gap_index || header.base_offset == end => {
                     end = header.next_offset();
-                    continue;
+                    return Ok(ControlFlow::Continue(()));
                 }
                 // A follower that copied these gaps gets its gap index from the rewrite.
-                Ok(Verdict::Unchanged) => Some((header, batch.to_vec())),
-                Ok(Verdict::Rewritten(header, batch)) => Some((header, batch.to_vec())),
-                Ok(Verdict::Removed) => None,
-                Err(reason) => return Err(reader.corrupt_before(&header, reason).into()),
+                Verdict::Unchanged => Some((*header, batch.to_vec())),
+                Verdict::Rewritten(header, batch) => Some((header, batch.to_vec())),
+                Verdict::Removed => None,
             };
-            return Ok(Some(FirstChange { base_offset: header.base_offset, replacement }));
+            first_change = Some(FirstChange { base_offset: header.base_offset, replacement });
+            Ok(ControlFlow::Break(()))
+        })?;
+        if first_change.is_none() {
+            self.stats.bytes_read += segment.bytes;
+            self.stats.bytes_left_in_place += segment.bytes;
         }
-        self.stats.bytes_read += segment.bytes;
-        self.stats.bytes_left_in_place += segment.bytes;
-        Ok(None)
+        Ok(first_change)
     }
 
     fn write_group(
@@ -207,29 +219,45 @@ impl<'a> Run<'a> {
         let last_batch = self.last_batch_of(group)?;
         for segment in group {
             let sealed = self.sealed(segment)?;
-            let mut reader = BatchReader::new(&sealed, &mut self.window, self.pace);
-            while let Some((header, batch)) = reader.next()? {
-                if self.pace.is_stopping() {
-                    return Err(CleanError::Stopping);
+            self.filter_segment(&sealed, last_batch, first_change, filter, |header, batch, verdict| {
+                match verdict {
+                    Verdict::Removed => {}
+                    Verdict::Unchanged => output.push(header, batch)?,
+                    Verdict::Rewritten(header, batch) => output.push(&header, batch)?,
                 }
-                self.stats.bytes_read += header.size() as u64;
-                if let Some(change) = first_change.filter(|change| header.base_offset <= change.base_offset) {
-                    if header.base_offset < change.base_offset {
-                        output.push(&header, batch)?;
-                    } else if let Some((header, batch)) = &change.replacement {
-                        output.push(header, batch)?;
-                    }
-                    continue;
-                }
-                // Always keep the group's last batch: recovery uses the new segment's end offset to find the
-                // segments that it replaces.
-                let keep_header = header.base_offset == last_batch;
-                match filter.filter(&header, batch, keep_header) {
-                    Ok(Verdict::Removed) => {}
-                    Ok(Verdict::Unchanged) => output.push(&header, batch)?,
-                    Ok(Verdict::Rewritten(header, batch)) => output.push(&header, batch)?,
+                Ok(ControlFlow::Continue(()))
+            })?;
+            self.stats.bytes_read += segment.bytes;
+        }
+        Ok(())
+    }
+
+    /// Passes each batch of a segment to `visit` with its verdict, until `visit` breaks.
+    fn filter_segment(
+        &mut self,
+        sealed: &SealedFile,
+        last_batch: Offset,
+        first_change: Option<&FirstChange>,
+        filter: &mut Filter<'_>,
+        mut visit: impl FnMut(&BatchHeader, &[u8], Verdict<'_>) -> Result<ControlFlow<()>, CleanError>,
+    ) -> Result<(), CleanError> {
+        let mut reader = BatchReader::new(sealed, &mut self.window, self.pace);
+        while let Some((header, batch)) = reader.next()? {
+            if self.pace.is_stopping() {
+                return Err(CleanError::Stopping);
+            }
+            // Always keep the group's last batch: recovery uses the new segment's end offset to find the
+            // segments that it replaces.
+            let keep_header = header.base_offset == last_batch;
+            let verdict = match first_change.and_then(|change| change.verdict_on(&header)) {
+                Some(known) => known,
+                None => match filter.filter(&header, batch, keep_header) {
+                    Ok(verdict) => verdict,
                     Err(reason) => return Err(reader.corrupt_before(&header, reason).into()),
-                }
+                },
+            };
+            if visit(&header, batch, verdict)?.is_break() {
+                break;
             }
         }
         Ok(())
