@@ -1,6 +1,5 @@
 //! Uploads segments in parts, and deletes them.
 
-use std::io;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -8,7 +7,7 @@ use model::clamp;
 use object_store::path::Path;
 use object_store::{MultipartUpload, PutPayload};
 use storage::fs::File;
-use storage::fs::mapped_reads::copy_at;
+use storage::fs::mapped_reads::copy_exact_at;
 use storage::fs::serving::allow_blocking;
 use supervisor::Task;
 use tokio::runtime::Handle;
@@ -193,7 +192,11 @@ impl Copying<'_> {
         }
         let log = Arc::clone(&self.log);
         let read = allow_blocking(move || {
-            let bytes = read_part(&*log, position, len).map_err(|error| error.to_string())?;
+            // The store's client keeps a part for retries, so it gets a copy and not the map.
+            let mut buffer = BufferPool::shared().take_whole(len);
+            let part = buffer.bytes_mut().get_mut(..len).unwrap_or_default();
+            copy_exact_at(&*log, part, position).map_err(|error| error.to_string())?;
+            let bytes = buffer.freeze(len);
             walk.take(&bytes)?;
             Ok((walk, bytes))
         });
@@ -204,18 +207,6 @@ impl Copying<'_> {
     fn unusable(&self, reason: String) -> RemoteError {
         RemoteError::Local { object: self.path.to_string(), reason }
     }
-}
-
-/// The store's client keeps a part for retries, so it gets a copy and not the map.
-fn read_part(log: &dyn File, position: u64, len: usize) -> io::Result<Bytes> {
-    let mut buffer = BufferPool::shared().take_whole(len);
-    let part = buffer.bytes_mut().get_mut(..len).unwrap_or_default();
-    for (at, piece) in (position..).step_by(PIECE_BYTES).zip(part.chunks_mut(PIECE_BYTES)) {
-        if copy_at(log, piece, at)? < piece.len() {
-            return Err(io::ErrorKind::UnexpectedEof.into());
-        }
-    }
-    Ok(buffer.freeze(len))
 }
 
 fn in_pieces(bytes: &Bytes) -> PutPayload {

@@ -52,15 +52,28 @@ pub(crate) fn try_copy(file: &dyn File, buffer: &mut [u8], at: u64) -> bool {
 ///
 /// # Errors
 /// The error of the read.
-pub fn copy_at(file: &dyn File, buffer: &mut [u8], at: u64) -> io::Result<usize> {
+pub(crate) fn copy_at(file: &dyn File, buffer: &mut [u8], at: u64) -> io::Result<usize> {
     if try_copy(file, buffer, at) { Ok(buffer.len()) } else { file.read_at(buffer, at) }
+}
+
+/// Fills all of `buffer` from `at`, a piece at a time.
+///
+/// # Errors
+/// `UnexpectedEof` if the file ends before the range does, or the error of the read.
+pub fn copy_exact_at(file: &dyn File, buffer: &mut [u8], at: u64) -> io::Result<()> {
+    for (piece, at) in buffer.chunks_mut(COPY_BYTES).zip((at..).step_by(COPY_BYTES)) {
+        if !try_copy(file, piece, at) {
+            read_exact_at(file, piece, at)?;
+        }
+    }
+    Ok(())
 }
 
 /// Appends `len` bytes at `at` to `out`.
 ///
 /// # Errors
 /// `UnexpectedEof` if the file ends before the range does, or the error of the read. `out` is unchanged then.
-pub fn append_to(file: &dyn File, at: u64, len: usize, out: &mut Vec<u8>) -> io::Result<()> {
+pub(crate) fn append_to(file: &dyn File, at: u64, len: usize, out: &mut Vec<u8>) -> io::Result<()> {
     let start = out.len();
     out.reserve(len);
     for done in (0..len).step_by(COPY_BYTES) {
