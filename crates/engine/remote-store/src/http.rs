@@ -60,18 +60,24 @@ impl HttpService for ProxyBypass {
     }
 }
 
-/// Returns whether `host` is a loopback or link-local address, where clouds serve a machine's credentials. A proxy would get those of
-/// its own machine, or see ours.
+/// Returns whether `host` is a loopback or link-local address, or a name for one. Clouds serve a machine's credentials there. A proxy
+/// would fetch the credentials of its own machine, or see ours.
 fn is_local(host: &str) -> bool {
     match host.trim_matches(['[', ']']).parse::<IpAddr>().map(|address| address.to_canonical()) {
         Ok(IpAddr::V4(address)) => address.is_loopback() || address.is_link_local(),
         Ok(IpAddr::V6(address)) => address.is_loopback() || address.is_unicast_link_local(),
-        Err(_) => host.eq_ignore_ascii_case("localhost"),
+        Err(_) => {
+            ["localhost", "metadata.google.internal"].iter().any(|name| host.eq_ignore_ascii_case(name))
+        }
     }
 }
 
 #[test]
 fn only_this_machine_bypasses_the_proxy() {
-    assert!(["LOCALHOST", "127.0.0.2", "[::1]", "169.254.0.1"].into_iter().all(is_local));
+    assert!(
+        ["LOCALHOST", "127.0.0.2", "[::1]", "169.254.0.1", "metadata.google.internal"]
+            .into_iter()
+            .all(is_local)
+    );
     assert!(!["localhost.example", "192.0.2.1", "[2001:db8::1]"].into_iter().any(is_local));
 }
