@@ -105,7 +105,7 @@ impl Tiering {
         Some(Due::of_log(partition.id(), work.ok()??, cause))
     }
 
-    /// Nothing but a failure delays a deletion.
+    /// Returns the oldest remote deletion that is due. Only a failure delays one, so other partitions need no check.
     fn due_deletion(&self, partition: &Partition, failed: &Failed, now: Millis) -> Option<Due> {
         let (_, epoch) = partition.leader();
         let limits = partition

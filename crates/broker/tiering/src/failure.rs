@@ -18,7 +18,7 @@ pub(super) enum Failure {
     NotReplayed,
     #[error("__remote_log_metadata has lost records and is being replayed")]
     Forgotten,
-    /// The uploads of the same pass have succeeded.
+    /// A deletion failed in a pass whose uploads succeeded.
     #[error(transparent)]
     Deletion(Box<Failure>),
 }
@@ -26,8 +26,9 @@ pub(super) enum Failure {
 /// An operation whose last attempt failed.
 #[derive(Clone, Debug)]
 pub(super) struct Failed {
-    /// The first of the failures in a row.
+    /// The time of the first of the consecutive failures.
     pub(super) since: Millis,
+    /// Whether uploads succeed, so that this failure does not explain a late one.
     pub(super) has_uploaded: bool,
     error: String,
 }

@@ -84,7 +84,7 @@ impl PartitionCounters {
         self.bytes_in.add(bytes as u64);
     }
 
-    /// Counts a refused batch, unless Kafka takes its error for an ordinary event.
+    /// Counts a failed produce request, except for the errors that Kafka does not count either.
     pub fn count_failed_produce(&self, error: ErrorCode) {
         use ErrorCode::{CorruptMessage, MessageTooLarge, RecordListTooLarge};
         let is_ordinary = is_about_placement(error)
@@ -92,7 +92,7 @@ impl PartitionCounters {
         self.failed_produce_requests.add(u64::from(!is_ordinary));
     }
 
-    /// The same for a fetch.
+    /// Counts a failed fetch request, except for the errors that Kafka does not count either.
     pub fn count_failed_fetch(&self, error: ErrorCode) {
         let is_ordinary = is_about_placement(error) || error == ErrorCode::OffsetOutOfRange;
         self.failed_fetch_requests.add(u64::from(!is_ordinary));

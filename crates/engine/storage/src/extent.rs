@@ -6,8 +6,7 @@ use model::{BatchHeader, Offset};
 
 use crate::batch_cursor::BatchCursor;
 use crate::epoch_cache::LeaderEpochCache;
-use crate::gaps::GapLimits;
-use crate::gaps::OffsetCheck;
+use crate::gaps::{GapLimits, OffsetCheck};
 
 /// A part of a segment to verify, and what it must hold. Verification stops at the end of `positions` or of `offsets`,
 /// whichever it reaches first.

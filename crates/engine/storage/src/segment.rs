@@ -13,8 +13,7 @@ use model::{Millis, Offset, clamp};
 use crate::damage::Damage;
 use crate::error::StorageError;
 use crate::fs::{File, FileSlot, remove_if_exists};
-use crate::gaps::GapIndex;
-use crate::gaps::GapLimits;
+use crate::gaps::{GapIndex, GapLimits};
 use crate::location::{
     DELETED_SUFFIX, INDEX_SUFFIX, LOG_SUFFIX, LogLocation, OPTIONAL_SUFFIXES, SEGMENT_SUFFIXES,
 };

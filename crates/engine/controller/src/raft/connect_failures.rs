@@ -9,13 +9,13 @@ use tokio::time::Instant;
 
 /// Shorter failures are normal while a controller starts.
 const REPORTED_AFTER: Duration = Duration::from_secs(5);
-/// A controller without a leader greets the others several times a second.
+/// How long a controller counts as running after its last hello. Without a leader, it sends several a second.
 const RUNNING_FOR: Duration = Duration::from_secs(3);
 
 /// The reason why requests to a controller keep failing.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ConnectFailure {
-    /// It names the address, and the step that failed.
+    /// The last error, with the address and the step that failed.
     pub reason: String,
     /// That controller's own requests arrive here, so it is not down.
     pub is_running: bool,

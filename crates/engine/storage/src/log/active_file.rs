@@ -18,7 +18,7 @@ pub(super) use padding::Load;
 use padding::Padding;
 use recent::RecentBatches;
 
-/// Its methods take the active segment.
+/// The state of the active segment's file. Methods that need the segment take it as an argument.
 #[derive(Debug, Default)]
 pub(super) struct ActiveFile {
     /// The file, kept open while it has bytes that await a sync. The sync then reports any write error that occurred since the file
@@ -30,7 +30,7 @@ pub(super) struct ActiveFile {
     /// A failed write left bytes after the last batch. See `catch_up.rs`.
     has_torn_end: bool,
     recent: RecentBatches,
-    /// A copy of the last few of them, while the log is in use.
+    /// A copy of the last few batches, while the log is in use.
     newest: Option<Arc<NewestBatches>>,
     /// Time of the last addition to `recent`.
     appended: Option<Millis>,

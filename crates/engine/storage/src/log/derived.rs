@@ -1,4 +1,4 @@
-//! How far the files that are derived from a log's batches have followed them: producer snapshots and transaction indexes.
+//! Tracks how up to date a log's producer snapshots and transaction indexes are.
 
 use std::ops::Range;
 

@@ -9,7 +9,7 @@ use crate::flush_target::TailId;
 /// One sync of each kind can be in progress.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum SyncKind {
-    /// Requests wait for it.
+    /// A sync that requests wait for.
     Direct,
     Background,
 }

@@ -14,7 +14,7 @@ use crate::location::LogLocation;
 #[derive(Debug)]
 pub(super) struct Epochs {
     cache: LeaderEpochCache,
-    /// They may differ from the checkpoint file.
+    /// The epochs may differ from the checkpoint file.
     is_changed: bool,
 }
 
@@ -35,7 +35,7 @@ impl Epochs {
         self.is_changed |= self.cache.assign(epoch, start_offset);
     }
 
-    /// Returns whether that has removed an epoch.
+    /// Returns whether an epoch was removed.
     pub(super) fn truncate_from_end(&mut self, end_offset: Offset) -> bool {
         let has_removed = self.cache.truncate_from_end(end_offset);
         self.is_changed |= has_removed;

@@ -85,7 +85,7 @@ impl Stored {
         self.segments.get(index + 1).map_or(log_end_offset, |next| next.base_offset)
     }
 
-    /// Follows a cut of the segments at `end`. The next flush syncs the files that it has changed.
+    /// Updates the state after the segments were truncated at `end`. The next flush syncs the changed files.
     pub(super) fn note_truncation(&mut self, end: Offset) -> Result<(), StorageError> {
         self.backlog.truncate();
         self.derived.truncate_to(end);

@@ -335,7 +335,7 @@ impl Log {
         Ok(())
     }
 
-    /// Returns whether a transaction ends in the local log. Slow.
+    /// Returns whether the local log has a transaction marker. Slow.
     fn has_marker(&self) -> Result<bool, StorageError> {
         let Some(stored) = &self.stored else { return Ok(false) };
         let (mut producers, appended) =

@@ -37,7 +37,7 @@ impl ManagedLog {
         let snapshot = log.snapshot_for_beginning(end)?;
         let Some(path) = log.segment_at(Offset(end.0 - 1)).map(|segment| segment.path) else { return Ok(()) };
         drop(log);
-        // Afterwards, no local batch could replace it.
+        // Once the segment is deleted, the snapshot cannot be derived again.
         let synced = snapshot.iter().try_for_each(|file| file.sync_data());
         // A failed sync cannot be repeated, so the segment would stay for good.
         synced.inspect_err(|error| self.dir().take_offline(error)).map_err(failed)?;

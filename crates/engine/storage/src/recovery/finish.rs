@@ -109,7 +109,7 @@ impl Recovery<'_> {
     }
 }
 
-/// What the batches after the recovery point include.
+/// The result of scanning the batches after the recovery point.
 #[derive(Default)]
 struct Tail {
     gaps: Option<PendingGaps>,

@@ -149,7 +149,7 @@ impl Recovery<'_> {
                 first.base_offset
             }
             _ if self.plan.has_mixed_ages => Offset(i64::MAX),
-            // The beginning of a tiered log was synced before its first segment became that.
+            // The snapshot at a tiered log's first segment was synced before the earlier segments were deleted.
             Some(first) if self.config.tiered.is_some() => self.plan.trusted_below.max(first.base_offset),
             _ => self.plan.trusted_below,
         }

@@ -13,8 +13,7 @@ use super::{BatchAt, Segment};
 use crate::batch_cursor::BatchCursor;
 use crate::error::StorageError;
 use crate::fs::mapped_reads::inspect;
-use crate::gaps::GapLimits;
-use crate::gaps::{GapIndex, OffsetCheck};
+use crate::gaps::{GapIndex, GapLimits, OffsetCheck};
 
 impl Segment {
     /// Returns whether a lookup by time may skip the segment for its largest timestamp. A damaged time index would hide records, and

@@ -62,7 +62,7 @@ impl Padding {
     }
 }
 
-/// What decides the padding of an append.
+/// The inputs that decide an append's padding.
 #[derive(Clone, Copy)]
 pub(in crate::log) struct Load<'a> {
     pub(in crate::log) config: &'a LogConfig,
