@@ -22,9 +22,15 @@ fn records(broker: &BrokerProcess, topic: &str) -> Vec<Value> {
 
 /// Has the groups reject four jobs each.
 fn reject_jobs(broker: &BrokerProcess, groups: &[(&str, &str)]) {
+    let jobs: String = (0..4).map(|n| format!("{{\"n\":{n}}}\n")).collect();
+    reject(broker, groups, &jobs);
+}
+
+/// Produces a job for each line, and has the groups reject them all.
+fn reject(broker: &BrokerProcess, groups: &[(&str, &str)], jobs: &str) {
+    let count = jobs.lines().count();
     ottla(broker, "topic create dlq.all -n 1 --set errors.deadletterqueue.group.enable=true");
     topic(broker, TOPIC, GROUP, &[]);
-    let jobs: String = (0..4).map(|n| format!("{{\"n\":{n}}}\n")).collect();
     broker
         .ottla(&["produce", TOPIC, "--key", "k", "-H", "trace=7", "-H", "__dlq.errors.group=own"])
         .stdin(jobs)
@@ -34,9 +40,9 @@ fn reject_jobs(broker: &BrokerProcess, groups: &[(&str, &str)]) {
             "share.auto.offset.reset=earliest errors.deadletterqueue.topic.name=dlq.all errors.deadletterqueue.copy.record.enable={copies}"
         );
         ottla(broker, &format!("config set group:{group} {settings}"));
-        ottla(broker, &format!("consume {TOPIC} --share-group {group} -n 4 --ack reject"));
+        ottla(broker, &format!("consume {TOPIC} --share-group {group} -n {count} --ack reject"));
     }
-    until("the letters are written", || records(broker, "dlq.all").len() == 4 * groups.len());
+    until("the letters are written", || records(broker, "dlq.all").len() == count * groups.len());
 }
 
 #[test]
@@ -69,6 +75,27 @@ fn letters_return_unchanged_and_only_once_also_after_a_filter() {
     let bare = ottla(&broker, "share redrive bare --yes");
     assert!(bare.stderr.contains("4 with no copy"), "{bare}");
     assert_eq!(records(&broker, TOPIC).len(), 8);
+}
+
+#[test]
+fn a_job_that_is_too_large_does_not_hold_up_the_later_ones() {
+    let broker = BrokerProcess::start(&[]);
+    // More letters than the 500 of one chunk.
+    reject(&broker, &[(GROUP, "true")], &format!("{}\n{}", "x".repeat(30_000), "small\n".repeat(600)));
+    let redrive_with_limit = |bytes: usize| {
+        ottla(&broker, &format!("config set topic:{TOPIC} max.message.bytes={bytes}"));
+        ottla(&broker, &format!("share redrive {GROUP} --yes"))
+    };
+    let partial = redrive_with_limit(20_000);
+    assert!(partial.stdout.contains("sent 600 jobs"), "{partial}");
+    // Letters may be written out of order.
+    let offset = records(&broker, "dlq.all").iter().position(|letter| letter[1] != "small").unwrap();
+    assert!(
+        partial.stderr.contains(&format!("offset {offset} of dlq.all-0: MESSAGE_TOO_LARGE")),
+        "{partial}"
+    );
+    let rest = redrive_with_limit(40_000);
+    assert!(rest.stdout.contains("sent 1 job "), "{rest}");
 }
 
 #[test]

@@ -23,6 +23,7 @@ use client::producer::NewRecord;
 use client::{
     ClientError, Cluster, Producer, ProducerOptions, Reader, ReaderOptions, Record, SchemaRegistry,
 };
+use model::ErrorCode;
 use query::Filter;
 use record_codec::{Decoder, Mode};
 
@@ -68,6 +69,8 @@ struct Pass<'a> {
     producer: Option<Producer>,
     /// Hashes of the latest jobs, and of those before them. They detect a letter that was written twice after a failure.
     fingerprints: [HashSet<u64>; 2],
+    /// The error for the first job that is too large for its topic. It fails in every run, so it must not stop the later jobs.
+    too_large: Option<ClientError>,
     summary: &'a mut Summary,
 }
 
@@ -110,7 +113,7 @@ impl Redrive {
     /// Sends the letters back. `summary` also has those that were sent before an error.
     ///
     /// # Errors
-    /// The letters cannot be read or written, or the position cannot be saved.
+    /// The letters cannot be read or written, or the position cannot be saved. If a job is too large, the others are sent first.
     pub async fn send(self, filter: Option<&Filter>, summary: &mut Summary) -> Result<(), ClientError> {
         // Nothing must be sent unless it can be remembered.
         settings::save(&self.cluster, &self.group, &self.position.to_text()?).await?;
@@ -125,7 +128,8 @@ impl Redrive {
         summary: &mut Summary,
     ) -> Result<(), ClientError> {
         let decoder = Decoder::new(SchemaRegistry::of_cluster(Arc::clone(&self.cluster)), Mode::Detect);
-        let mut pass = Pass { filter, decoder, producer, fingerprints: Default::default(), summary };
+        let mut pass =
+            Pass { filter, decoder, producer, fingerprints: Default::default(), too_large: None, summary };
         let mut position = self.position.clone();
         for (partition, range) in self.ranges.iter().filter(|(_, range)| !range.is_empty()) {
             let options = ReaderOptions {
@@ -152,7 +156,7 @@ impl Redrive {
                 }
             }
         }
-        Ok(())
+        pass.too_large.map_or(Ok(()), Err)
     }
 
     /// Returns the job to send for a record of the dead-letter topic. One that will never be sent is added to the position.
@@ -220,6 +224,15 @@ impl Redrive {
                 Ok(_) => {
                     position.add(partition, offset..offset + 1);
                     count(&topic);
+                }
+                Err(ClientError::Refused {
+                    code: code @ (ErrorCode::MessageTooLarge | ErrorCode::RecordListTooLarge),
+                    message,
+                    ..
+                }) => {
+                    let letters = &self.dead_letter_topic;
+                    let what = format!("the job for {topic} at offset {offset} of {letters}-{partition}");
+                    pass.too_large.get_or_insert(ClientError::Refused { code, message, what });
                 }
                 Err(error) => result = result.and(Err(error)),
             }
