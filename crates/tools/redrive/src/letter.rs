@@ -45,9 +45,10 @@ impl<'a> Letter<'a> {
         self.record.key.is_some() || self.record.value.is_some() || self.own_headers > 0
     }
 
-    /// Is equal for two letters about the same job. The contents tell apart the jobs of a recreated topic.
+    /// Returns a hash that is equal for two letters about the same job. The contents tell apart the jobs of a recreated topic.
     pub(crate) fn fingerprint(&self) -> u64 {
-        let job = (self.topic, self.partition, self.offset, &self.record.key, &self.record.value);
+        let contents = (&self.record.key, &self.record.value, &self.record.headers[..self.own_headers]);
+        let job = (self.topic, self.partition, self.offset, contents);
         BuildHasherDefault::<DefaultHasher>::new().hash_one(job)
     }
 
@@ -96,4 +97,40 @@ pub(crate) async fn matches(
         ClientError::Invalid(format!("the filter takes too long for the letter at offset {}", letter.offset))
     };
     filter.is_true_within_limits(Decoded { record: &record, key, value }).ok_or_else(too_costly)
+}
+
+#[cfg(test)]
+mod tests {
+    use model::batch::TimestampType;
+
+    use super::*;
+
+    fn fingerprint(id: &'static str, delivery_count: &'static str) -> u64 {
+        let headers = [
+            ("id", id),
+            ("__dlq.errors.topic", "orders"),
+            ("__dlq.errors.partition", "0"),
+            ("__dlq.errors.offset", "0"),
+            ("__dlq.errors.group", "packers"),
+            ("__dlq.errors.delivery.count", delivery_count),
+        ];
+        let record = Record {
+            topic: "dlq.orders".into(),
+            partition: 0,
+            offset: 0,
+            timestamp: 0,
+            timestamp_type: TimestampType::CreateTime,
+            leader_epoch: 0,
+            key: None,
+            value: Some("run".into()),
+            headers: headers.into_iter().map(|(name, value)| (name.into(), Some(value.into()))).collect(),
+        };
+        Letter::parse(&record).unwrap().fingerprint()
+    }
+
+    #[test]
+    fn jobs_that_differ_only_in_a_header_are_no_duplicates() {
+        assert_ne!(fingerprint("a", "1"), fingerprint("b", "1"));
+        assert_eq!(fingerprint("a", "1"), fingerprint("a", "2"));
+    }
 }
