@@ -190,7 +190,7 @@ fn length(offsets: &Range<Offset>) -> i64 {
 
 #[derive(Clone, Copy, Debug)]
 enum NextBatch {
-    /// The timestamp of the batch's first record, or its append time.
+    /// See [`batch_timestamp`].
     Records { timestamp: i64 },
     /// There are only transaction markers before the offset `end`.
     OnlyMarkers { end: Offset },
@@ -205,11 +205,7 @@ fn next_batch(partition: &Partition, mut unread: Range<Offset>, now: Millis) -> 
                 .map(|timestamp| NextBatch::Records { timestamp });
         };
         if !header.attributes.is_control() {
-            let timestamp = match header.attributes.timestamp_type() {
-                TimestampType::LogAppendTime => header.max_timestamp,
-                TimestampType::CreateTime => header.base_timestamp,
-            };
-            return Some(NextBatch::Records { timestamp });
+            return Some(NextBatch::Records { timestamp: batch_timestamp(&header) });
         }
         unread.start = header.next_offset();
         if unread.is_empty() {
@@ -217,6 +213,14 @@ fn next_batch(partition: &Partition, mut unread: Range<Offset>, now: Millis) -> 
         }
     }
     None
+}
+
+/// Returns the timestamp of the batch's first record, or its append time. If compaction has replaced the base timestamp with a delete
+/// horizon, returns that of the newest record.
+pub(crate) fn batch_timestamp(header: &BatchHeader) -> i64 {
+    let has_base = header.attributes.timestamp_type() == TimestampType::CreateTime
+        && !header.attributes.has_delete_horizon();
+    if has_base { header.base_timestamp } else { header.max_timestamp }
 }
 
 /// Producers' clocks may be ahead. A record without a timestamp tells nothing.
@@ -248,6 +252,18 @@ mod tests {
         };
         let made = [(); 4].map(|()| measure());
         assert!(made[..3].concat().into_iter().eq(0..count) && made[3] == made[0]);
+    }
+
+    #[test]
+    fn a_delete_horizon_is_not_taken_for_a_timestamp() {
+        let mut batch = model::BatchBuilder::new();
+        batch.push(1000, Some(b"a"), None, &[]);
+        batch.push(2000, Some(b"b"), None, &[]);
+        let mut header = BatchHeader::parse(&batch.build()).unwrap();
+        assert_eq!(batch_timestamp(&header), 1000);
+        header.attributes = header.attributes.with_delete_horizon(true);
+        header.base_timestamp = 86_400_000;
+        assert_eq!(batch_timestamp(&header), 2000);
     }
 
     #[test]

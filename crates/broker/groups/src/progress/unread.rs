@@ -4,10 +4,12 @@ use std::collections::HashMap;
 use std::ops::{ControlFlow, Range};
 
 use diagnosis::progress::Unread;
-use model::batch::{BatchHeader, TimestampType};
+use model::batch::BatchHeader;
 use model::{Offset, ProducerId};
 use node::clock;
 use replication::{FetchIsolation, Partition, PartitionOffsets, ReadRequest};
+
+use crate::lag::batch_timestamp;
 
 /// A read ends with its segment, so a scan takes several.
 const READS_MAX: usize = 16;
@@ -87,11 +89,7 @@ impl Count {
             // The header does not say which of its offsets compaction has removed.
             self.is_exact &= start == base || header.records_count > header.last_offset_delta;
             self.records += records;
-            // A delete horizon takes the place of the base timestamp.
-            let has_base = header.attributes.timestamp_type() == TimestampType::CreateTime
-                && !header.attributes.has_delete_horizon();
-            self.first
-                .get_or_insert((start, if has_base { header.base_timestamp } else { header.max_timestamp }));
+            self.first.get_or_insert((start, batch_timestamp(header)));
         }
     }
 
