@@ -118,6 +118,13 @@ pub(crate) fn local_replica(
     node.replicas.topic_by_id(topic.id)?.partition(index)
 }
 
+/// Returns the offsets from the log's start to its high watermark, or `None` while that is unknown.
+#[must_use]
+pub fn readable_offsets(partition: &Partition) -> Option<Range<Offset>> {
+    let status = partition.status().filter(|status| status.is_end_known)?;
+    Some(status.log_start_offset..status.high_watermark)
+}
+
 /// One measurement. It reuses the timestamps of the last one for offsets that have not changed.
 pub(crate) struct Lookups<'a> {
     pub(crate) survey: &'a Survey,
@@ -145,8 +152,8 @@ impl Lookups<'_> {
             let since = self.meter.remote_ends.position(&id, oldest)?.1.filter(|_| lag > 0);
             return Some((lag, since.map_or(Some(0.0), |since| seconds_since(since.0, self.now))));
         };
-        let status = partition.status().filter(|status| status.is_end_known)?;
-        let from = |offset: Offset| offset.max(status.log_start_offset)..status.high_watermark;
+        let log = readable_offsets(&partition)?;
+        let from = |offset: Offset| offset.max(log.start)..log.end;
         let lag = length(&from(committed));
         Some((lag, if lag == 0 { Some(0.0) } else { self.lag_seconds(key, &partition, from(oldest)) }))
     }

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use groups::readable_offsets;
 use metric_catalog::Collector;
 use metric_catalog::catalog;
 use metric_catalog::families::Families;
@@ -63,7 +64,8 @@ fn collect_unfinished_jobs(service: &Share, families: &mut Families) {
     for (group, partitions) in service.partitions.groups() {
         let mut sums = BTreeMap::<_, u64>::new();
         for open in &partitions {
-            let Some((window, log)) = open.window_status(Instant::now()).zip(jobs::log_of(&open.partition))
+            let Some((window, log)) =
+                open.window_status(Instant::now()).zip(readable_offsets(&open.partition))
             else {
                 continue;
             };

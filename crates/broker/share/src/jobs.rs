@@ -7,6 +7,7 @@ use coordinator::share::SharePartitionKey;
 use coordinator::share_partition::WindowStatus;
 use diagnosis::jobs::{PartitionJobs, Unfinished};
 use futures_util::{StreamExt as _, stream};
+use groups::readable_offsets;
 use model::{LeaderEpoch, Offset, clamp};
 use node::clock;
 use replication::{FetchIsolation, Partition};
@@ -18,7 +19,7 @@ use crate::share_group_states::{CONCURRENCY_MAX, key};
 use crate::share_partitions::ShareSettings;
 
 impl Share {
-    /// `topics` must have no duplicates.
+    /// Returns what this broker knows about each partition of `topics`, which must have no duplicates.
     pub async fn jobs(&self, group_id: &str, topics: Vec<String>) -> Vec<PartitionJobs> {
         let (image, group_id) = (self.node.image(), Arc::from(group_id));
         let delay_ms = ShareSettings::of(&self.node.live, &group_id).partition.delivery_delay_ms;
@@ -44,7 +45,7 @@ impl Share {
         delay_ms: Option<i64>,
     ) -> Option<PartitionJobs> {
         let mut jobs = PartitionJobs { topic, partition: key.partition, ..PartitionJobs::default() };
-        let log = led.as_deref().and_then(log_of);
+        let log = led.as_deref().and_then(readable_offsets);
         let window = match &log {
             Some(log) => self.window(&key, log.start).await,
             None => None,
@@ -95,12 +96,7 @@ impl Share {
     }
 }
 
-pub(crate) fn log_of(partition: &Partition) -> Option<Range<Offset>> {
-    let status = partition.status().filter(|status| status.is_end_known)?;
-    Some(status.log_start_offset..status.high_watermark)
-}
-
-/// Adds the records after the window. Those from `young_from` on wait for their first delivery.
+/// Counts the unfinished records in the window and after it. Those from `young_from` on wait for their first delivery.
 pub(crate) fn unfinished(
     window: &WindowStatus,
     log: &Range<Offset>,

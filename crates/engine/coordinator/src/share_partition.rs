@@ -63,7 +63,7 @@ pub struct SharePartition {
     next_write: u64,
     /// Lower bound on every lock deadline and retry time. `None` if there are none.
     deadline: Option<Instant>,
-    /// Those that the caller has not [taken](Self::take_outcomes) yet.
+    /// The outcomes that the caller has not [taken](Self::take_outcomes) yet.
     outcomes: Vec<Outcome>,
 }
 

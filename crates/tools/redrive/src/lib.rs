@@ -52,12 +52,12 @@ pub struct Redrive {
 /// Numbers of the group's letters that had not been sent back.
 #[derive(Debug, Default)]
 pub struct Summary {
-    /// Those that are sent, by topic.
+    /// The letters that are sent, by topic.
     pub sent: BTreeMap<String, u64>,
     pub unmatched: u64,
-    /// Those that have no copy of their job.
+    /// The letters that have no copy of their job.
     pub without_copy: u64,
-    /// Those from a topic that the group does not read.
+    /// The letters from a topic that the group does not read.
     pub without_topic: u64,
 }
 

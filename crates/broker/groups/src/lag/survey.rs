@@ -11,7 +11,7 @@ use model::{Offset, TopicPartition};
 use node::Node;
 
 use super::shares::{self, ShareProgress};
-use super::{local_replica, wait_for};
+use super::{local_replica, readable_offsets, wait_for};
 use crate::Groups;
 
 /// Topic, partition and offset.
@@ -80,8 +80,7 @@ impl Survey {
         let Some(partition) = local_replica(node, image, &id.topic, id.partition) else {
             return self.remote_logs.get(id)?.clone();
         };
-        let status = partition.status().filter(|status| status.is_end_known)?;
-        Some(status.log_start_offset..status.high_watermark)
+        readable_offsets(&partition)
     }
 }
 

@@ -196,6 +196,23 @@ impl SharePartition {
         }
     }
 
+    /// Finishes the offsets in `range` whose records compaction has removed. Returns the part of a batch's `records` within `range`.
+    pub(super) fn finish_gaps<'a, T>(
+        &mut self,
+        range: Range<i64>,
+        records: &'a [(Offset, T)],
+    ) -> &'a [(Offset, T)] {
+        let records = &records[records.partition_point(|(offset, _)| offset.0 < range.start)..];
+        let records = &records[..records.partition_point(|(offset, _)| offset.0 < range.end)];
+        let mut next = range.start;
+        for (offset, _) in records {
+            self.window.change(next..offset.0, |_, run| *run = Run::DONE);
+            next = offset.0 + 1;
+        }
+        self.window.change(next..range.end, |_, run| *run = Run::DONE);
+        records
+    }
+
     /// Selects the records for the member. Also returns the offset up to which records were considered.
     fn pick(
         &self,

@@ -3,14 +3,12 @@
 //! Records that are too young wait in the window, so that one with a wrong timestamp does not hold up those after it. Once the window
 //! is full of them, the rest stay in the log and take no memory.
 
-use std::ops::Range;
-
 use model::Offset;
 use tokio::time::Instant;
 
 use super::acknowledge::add_batch;
 use super::config::after;
-use super::run::{Run, State};
+use super::run::State;
 use super::{ArchiveCause, Fetched, SharePartition};
 use crate::share::StateBatch;
 
@@ -33,25 +31,23 @@ impl SharePartition {
                 .map(|(range, run)| (range, run.delivery_count == 0 && !run.has_delivery_delay))
                 .collect();
             for (range, is_new) in available {
-                self.apply_to_run(now, (range, is_new), ages, &mut expired);
+                let ages = self.finish_gaps(range, ages);
+                self.apply_to_run(now, ages, is_new, &mut expired);
             }
         }
         expired
     }
 
+    /// Delays or expires the records of one available run. `is_new` says that they have been neither delayed nor delivered.
     fn apply_to_run(
         &mut self,
         now: Instant,
-        (range, is_new): (Range<i64>, bool),
         ages: &[(Offset, i64)],
+        is_new: bool,
         expired: &mut Vec<StateBatch>,
     ) {
-        let from = ages.partition_point(|(offset, _)| offset.0 < range.start);
-        let mut next_offset = range.start;
-        for (offset, age_ms) in ages[from..].iter().take_while(|(offset, _)| offset.0 < range.end) {
-            // Compaction has removed the records in between.
-            self.window.change(next_offset..offset.0, |_, run| *run = Run::DONE);
-            next_offset = offset.0 + 1;
+        for (offset, age_ms) in ages {
+            let next_offset = offset.0 + 1;
             let wait_ms = self.config.delivery_delay_ms.map_or(0, |delay| delay.saturating_sub(*age_ms));
             if self.config.age_ms_max.is_some_and(|max| *age_ms >= max) {
                 let next = self.config.archived(ArchiveCause::Expired);
@@ -68,10 +64,9 @@ impl SharePartition {
                 self.due_at(due);
             }
         }
-        self.window.change(next_offset..range.end, |_, run| *run = Run::DONE);
     }
 
-    /// Has the records that wait for their first delivery read again, because the delay has changed.
+    /// Ends the pending delivery delays after the setting has changed. The next read of each record applies the new delay.
     pub(super) fn forget_delivery_delays(&mut self, now: Instant) {
         self.window.change(self.window.start()..self.window.end(), |_, run| {
             if run.delivery_count == 0 && matches!(run.state, State::Available { .. }) {

@@ -69,15 +69,10 @@ impl SharePartition {
         let unknown = self.window.within(in_window).filter(|(_, run)| run.needs_key());
         let unknown: Vec<Range<i64>> = unknown.map(|(range, _)| range).collect();
         for range in unknown {
-            let from = keys.partition_point(|(offset, _)| offset.0 < range.start);
-            let mut next = range.start;
-            for (offset, hash) in keys[from..].iter().take_while(|(offset, _)| offset.0 < range.end) {
-                self.window.change(next..offset.0, |_, run| *run = Run::DONE);
+            for (offset, hash) in self.finish_gaps(range, keys) {
                 self.window
                     .change(offset.0..offset.0 + 1, |_, run| run.key = hash.map_or(Key::None, Key::Hash));
-                next = offset.0 + 1;
             }
-            self.window.change(next..range.end, |_, run| *run = Run::DONE);
         }
     }
 }

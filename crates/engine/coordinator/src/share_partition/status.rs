@@ -11,9 +11,9 @@ use super::run::{Key, State};
 /// The numbers of unfinished records in the window.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct WindowStatus {
-    /// For a member, or for an earlier record with their key.
+    /// Records that wait for a member, or for an earlier record with their key.
     pub waiting: u64,
-    /// With a member, or being acknowledged or archived.
+    /// Records that a member holds, or that are being acknowledged or archived.
     pub in_flight: u64,
     pub delayed: u64,
     /// The first offset after the window.
