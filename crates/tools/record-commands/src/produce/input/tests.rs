@@ -171,6 +171,14 @@ fn json_records_keep_any_timestamp_and_character() {
 }
 
 #[test]
+fn leading_zeros_count_towards_the_unit_of_a_unix_time() {
+    for (text, ms) in [("0001700000000", 1_700_000_000), ("0999999999", 999_999_999_000), ("0000000000", 0)] {
+        assert_eq!(super::time::record_timestamp(text), Ok(ms));
+    }
+    assert!(super::time::record_timestamp("01700000000").is_err());
+}
+
+#[test]
 fn delimiters_take_escapes_and_binary_input_stays_exact() {
     assert_eq!(read("", "a:b\n\nc"), ["~=a:b", "~=", "~=c"]);
     assert_eq!(read(r"-K \t", "a\tb\tc\n\t\n"), ["a=b\tc", "="]);

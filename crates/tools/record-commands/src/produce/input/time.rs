@@ -14,7 +14,11 @@ pub(super) fn record_timestamp(text: &str) -> Result<i64, String> {
 /// Returns nanoseconds since the epoch.
 pub(super) fn instant_ns(text: &str) -> Result<i128, String> {
     let text = text.trim();
-    let unix = |count: u64| Some(i128::from(count) * i128::from(units::unix_unit_ns(count)?));
+    // Leading zeros count, so that a column of fixed width has one unit.
+    let unix = |number: u64| match text.len() {
+        10 | 13 | 16 | 19 => Some(i128::from(number) * 10i128.pow(19 - text.len() as u32)),
+        _ => None,
+    };
     text.parse().map_or_else(|_| iso_ns(text), unix).ok_or_else(|| {
         format!(
             "{} is not a time: expected ISO 8601 such as 2026-07-01T12:00:30Z, or Unix time with 10, 13, 16 or 19 digits",
