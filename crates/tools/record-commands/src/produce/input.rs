@@ -101,6 +101,8 @@ impl Input {
     fn read(&self, sender: &RecordSender) -> Result<(), Stop> {
         let mut cursor = Cursor::default();
         for path in self.args.files() {
+            // Opening a named pipe blocks until it has a writer.
+            sender.flush();
             let (name, source): (_, Box<dyn Read>) = if path == Path::new("-") {
                 (None, Box::new(io::stdin()))
             } else {

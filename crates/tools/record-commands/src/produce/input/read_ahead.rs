@@ -19,7 +19,7 @@ const CHUNK_BYTES: usize = 256 << 10;
 /// Some records, or `None` at the end of the input. A channel that closes without that has lost its reader.
 type Message = Result<Option<Vec<InputRecord>>, Stop>;
 
-/// Creates a channel that holds one chunk. Each side works on another.
+/// Creates a channel that holds one chunk, besides the one being filled and the one being written.
 pub(super) fn channel() -> (mpsc::Sender<Message>, RecordReceiver) {
     let (sender, receiver) = mpsc::channel(1);
     (sender, RecordReceiver { receiver, chunk: Vec::new().into_iter() })
@@ -81,6 +81,11 @@ impl RecordSender {
         !chunk.sender.is_closed()
     }
 
+    /// Passes on the records that have been pushed.
+    pub(super) fn flush(&self) {
+        self.0.borrow_mut().flush();
+    }
+
     /// Wraps the input, so that each read from it first passes on the chunk.
     pub(super) fn flushing(&self, source: Box<dyn Read>) -> Box<dyn Read> {
         Box::new(Flushing { source, sender: self.clone() })
@@ -111,7 +116,7 @@ struct Flushing {
 
 impl Read for Flushing {
     fn read(&mut self, out: &mut [u8]) -> io::Result<usize> {
-        self.sender.0.borrow_mut().flush();
+        self.sender.flush();
         self.source.read(out)
     }
 }

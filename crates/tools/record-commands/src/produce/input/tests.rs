@@ -178,6 +178,22 @@ fn leading_zeros_count_towards_the_unit_of_a_unix_time() {
     assert!(super::time::record_timestamp("01700000000").is_err());
 }
 
+#[tokio::test]
+async fn the_last_record_of_a_file_does_not_wait_for_the_next_file() {
+    let dir = tempfile::tempdir().unwrap();
+    let [file, pipe] = ["file", "pipe"].map(|name| dir.path().join(name));
+    std::fs::write(&file, "a\nb").unwrap();
+    assert!(std::process::Command::new("mkfifo").arg(&pipe).status().unwrap().success());
+    let mut records = input(&format!("--file {} --file {}", file.display(), pipe.display())).spawn();
+    for expected in ["~=a", "~=b"] {
+        let next = tokio::time::timeout(std::time::Duration::from_secs(10), records.next()).await;
+        let record = next.unwrap().ok().flatten().unwrap().record;
+        assert_eq!(shown(&[record]), [expected]);
+    }
+    std::fs::write(&pipe, "").unwrap();
+    assert!(matches!(records.next().await, Ok(None)));
+}
+
 #[test]
 fn delimiters_take_escapes_and_binary_input_stays_exact() {
     assert_eq!(read("", "a:b\n\nc"), ["~=a:b", "~=", "~=c"]);
