@@ -9,7 +9,7 @@ use transport::peer::PeerError;
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ClientError {
     /// Nothing was sent.
-    #[error("failed to connect to {address}: {reason}")]
+    #[error("failed to connect to {address}: {}", .reason.trim_start_matches("failed to connect to "))]
     Unreachable { address: String, reason: String },
     /// The request may have been applied.
     #[error("lost the connection to {address}: {reason}")]
@@ -152,4 +152,11 @@ fn rejected_settings_are_not_an_absent_broker() {
         let error = ClientError::Unreachable { address: "a:1".to_owned(), reason: reason.to_owned() };
         assert_eq!(error.is_broker_absent(), is_absent, "{reason}");
     }
+}
+
+#[test]
+fn a_failed_connection_is_stated_once() {
+    let reason = "failed to connect to 192.0.2.1: Connection refused".to_owned();
+    let error = ClientError::Unreachable { address: "a:1".to_owned(), reason };
+    assert_eq!(error.to_string(), "failed to connect to a:1: 192.0.2.1: Connection refused");
 }

@@ -98,7 +98,7 @@ fn describe(host: &str, mut failures: Failures) -> io::Error {
     let kind = failures.first().map_or(io::ErrorKind::NotFound, |(_, error)| error.kind());
     let causes: Vec<_> =
         failures.iter().map(|(address, error)| format!("{}: {error}", address.ip())).collect();
-    io::Error::new(kind, format!("failed to connect to {}", causes.join("; and to ")))
+    io::Error::new(kind, format!("failed to connect to {}", causes.join("; ")))
 }
 
 pub(crate) fn is_numeric(host: &str) -> bool {
@@ -176,7 +176,7 @@ mod tests {
         let (_, failures) = race(&addresses(&[IS_SILENT, REFUSES]), attempt).await;
         assert_eq!(
             describe("node", failures).to_string(),
-            "failed to connect to 192.0.2.2: connection refused; and to 192.0.2.3: timed out while connecting"
+            "failed to connect to 192.0.2.2: connection refused; 192.0.2.3: timed out while connecting"
         );
     }
 

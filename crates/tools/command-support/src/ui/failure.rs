@@ -77,7 +77,9 @@ fn is_authentication_failure(reason: &str) -> bool {
 fn unreachable_hint(reason: &str) -> &'static str {
     if reason.contains("look up") || reason.contains("looking up") {
         "check the name and your DNS; it comes from -b, a profile, or the broker's advertised.listeners"
-    } else if reason.starts_with("timed out while connecting") {
+    } else if reason.contains("accepted the connection") {
+        "check that the port is a Kafka listener, and that security.protocol matches it"
+    } else if reason.contains("timed out while connecting") && !reason.contains("refused") {
         "check that the broker's machine is up, and that no firewall blocks the port"
     } else {
         "start a broker with ottla, or connect to another one with -b HOST:PORT"
@@ -196,4 +198,23 @@ fn hint(code: ErrorCode, has_reason: bool) -> Option<&'static str> {
         }
         _ => return None,
     })
+}
+
+#[test]
+fn the_hint_names_the_step_that_failed() {
+    for (reason, hint) in [
+        ("failed to look up a: Name or service not known", "DNS"),
+        ("timed out while connecting", "firewall"),
+        ("failed to connect to 192.0.2.1: timed out while connecting", "firewall"),
+        (
+            "failed to connect to 192.0.2.1: Connection refused; ::1: timed out while connecting",
+            "start a broker",
+        ),
+        (
+            "timed out while connecting: 192.0.2.1 accepted the connection, but did not respond",
+            "security.protocol",
+        ),
+    ] {
+        assert!(unreachable_hint(reason).contains(hint), "{reason}");
+    }
 }
