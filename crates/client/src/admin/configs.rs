@@ -122,7 +122,7 @@ pub async fn describe_with(
     describe_keys(cluster, resources, &[], details).await
 }
 
-/// Like [`describe_with`], for only these keys unless there are none. Ottla describes its own keys only if they are set or named.
+/// Like [`describe_with`], but only for `keys`, or for all if it is empty. Ottla describes its own keys only if they are set or named.
 pub async fn describe_keys(
     cluster: &Cluster,
     resources: &[Resource],

@@ -39,7 +39,7 @@ impl UnreadKey {
     }
 }
 
-/// Continues a sentence that begins with the key.
+/// Formats the rest of a sentence whose subject is the key, such as "is not a key that ottla knows".
 impl std::fmt::Display for UnreadKey {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {

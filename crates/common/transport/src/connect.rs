@@ -35,7 +35,7 @@ const KEEPALIVE_IDLE: Duration = Duration::from_secs(60);
 /// Resolves `host` and connects to it.
 ///
 /// # Errors
-/// The message names the step that failed, and the addresses of a name.
+/// The look-up or the connection failed. For a host name, the message has the cause for each of its addresses.
 pub async fn connect(host: &str, port: u16) -> io::Result<TcpStream> {
     connect_to(host, &resolve(host, port).await?).await
 }

@@ -134,7 +134,7 @@ fn reply_without_response(context: &RequestContext, response: &ProduceResponse) 
     let partitions = response.responses.iter().flat_map(|topic| &topic.partition_responses);
     match partitions.map(|partition| partition.error_code).find(|code| *code != 0) {
         Some(code) => {
-            // Closing stands for the error, which is recorded already.
+            // The client's trouble is the error, which is already recorded, and not the disconnection.
             context.origin.closes_as.get_or_init(|| None);
             Reply::Close(format!("produce with acks=0 failed: {}", ErrorCode::from_code(code)))
         }

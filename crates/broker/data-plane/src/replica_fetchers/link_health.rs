@@ -4,7 +4,7 @@ use model::BrokerId;
 use network::peer::PeerError;
 use parking_lot::Mutex;
 
-/// Consecutive failures from which a problem is reported.
+/// A problem is reported after this many consecutive failures.
 const FAILURES_MAX: usize = 2;
 
 /// The recent failures of one fetcher's fetches and pings.

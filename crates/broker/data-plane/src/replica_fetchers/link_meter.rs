@@ -54,7 +54,7 @@ impl LinkMeter {
         self.round_trips.front().map_or(Duration::ZERO, |(shortest, _)| *shortest)
     }
 
-    /// Returns the bytes in flight from which a partition waits. That is what the link has carried in two round trips: one to keep it
+    /// Returns the limit on a partition's bytes in flight. It is what the link has carried in two round trips: one to keep it
     /// busy, and one to find out whether it carries more.
     pub(super) fn in_flight_bytes_max(&self) -> u64 {
         self.carried_bytes.map_or(0, |(bytes, _)| bytes.saturating_add(1)).max(IN_FLIGHT_BYTES_MIN)

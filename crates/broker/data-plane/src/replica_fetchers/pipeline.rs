@@ -67,7 +67,7 @@ impl Pipeline {
         }
     }
 
-    /// Returns the bytes in flight from which the leader withholds a partition's records, so that other partitions do not queue behind them.
+    /// Returns the limit on a partition's bytes in flight. The leader withholds further records, so that other partitions do not queue behind them.
     pub(super) fn in_flight_bytes_max(&self) -> u64 {
         self.meter.in_flight_bytes_max()
     }

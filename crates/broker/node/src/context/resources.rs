@@ -39,7 +39,7 @@ pub struct Resources {
 struct HandlerMemory {
     /// Covers the decoded request and a response of proportional size.
     estimate: Option<Reservation>,
-    /// The size of `estimate` when it was last held. Shrinking it for a wait does not make the response smaller.
+    /// The size of `estimate` before any shrinking. It still predicts the size of the response.
     estimated_bytes: usize,
     /// Covers what the handler asked for with [`RequestContext::reserve`].
     extra: Option<Reservation>,
