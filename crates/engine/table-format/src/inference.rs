@@ -13,6 +13,7 @@ use schema_formats::shape::{Member, Shape};
 use crate::evolution::{self, Columns, NAME_CHARS_MAX};
 use crate::scalars::is_double;
 use crate::schema::{EXACT_MAX, Field, Primitive, Type};
+use crate::shapes::member_path;
 
 /// The number of fields up to which a top-level one is admitted, then one of the second level, and then any deeper one.
 const FIELDS_MAX: [usize; 3] = [1_000, 900, 750];
@@ -67,7 +68,8 @@ struct Growth {
 impl Inference {
     /// Continues from the table's columns.
     pub(crate) fn of(columns: &Columns, types: FieldTypes) -> Self {
-        let root = Node { kind: Kind::Struct(members_of(columns, &columns.schema.fields)), lead: None };
+        let members = Stored { columns, types: &types }.members(&columns.schema.fields, "");
+        let root = Node { kind: Kind::Struct(members), lead: None };
         let growth = Growth {
             types,
             path: String::new(),
@@ -109,34 +111,55 @@ impl Inference {
     }
 }
 
-/// If a field has several columns, the latest one is used.
-fn members_of(columns: &Columns, fields: &[Field]) -> Vec<(String, Node)> {
-    let mut members: Vec<(String, Node)> = Vec::new();
-    for field in fields {
-        if let Some((name, node)) = columns.source_name(field).zip(node_of(columns, field.id, &field.kind)) {
-            members.retain(|(known, _)| *known != name);
-            members.push((name, node));
-        }
-    }
-    members
+/// Derives the admitted nodes from a table's columns.
+struct Stored<'a> {
+    columns: &'a Columns,
+    types: &'a FieldTypes,
 }
 
-fn node_of(columns: &Columns, id: i32, kind: &Type) -> Option<Node> {
-    let kind = match kind {
-        Type::Primitive(Primitive::Boolean) => Kind::Boolean,
-        Type::Primitive(Primitive::Long) => Kind::Long { is_large: columns.large_integers.contains(&id) },
-        Type::Primitive(Primitive::Double) => Kind::Double,
-        Type::Primitive(Primitive::String) => Kind::String,
-        Type::List { element_id, element, .. } => Kind::List(node_of(columns, *element_id, element)?.into()),
-        Type::Map { key, value_id, value, .. } if **key == Type::Primitive(Primitive::String) => {
-            Kind::Map(node_of(columns, *value_id, value)?.into())
+impl Stored<'_> {
+    /// If a field has several columns, the latest one is used.
+    fn members(&self, fields: &[Field], parent: &str) -> Vec<(String, Node)> {
+        let mut members: Vec<(String, Node)> = Vec::new();
+        for field in fields {
+            let Some(name) = self.columns.source_name(field) else { continue };
+            let path = member_path(parent, &name);
+            if let Some(node) = self.node(field.id, &field.kind, &path, self.types.get(&path)) {
+                members.retain(|(known, _)| *known != name);
+                members.push((name, node));
+            }
         }
-        Type::Struct { fields } => {
-            Kind::Struct(Some(members_of(columns, fields)).filter(|it| !it.is_empty())?)
-        }
-        Type::Primitive(_) | Type::Map { .. } => return None,
-    };
-    Some(Node { kind, lead: None })
+        members
+    }
+
+    fn node(&self, id: i32, kind: &Type, path: &str, fixed: Option<&FieldType>) -> Option<Node> {
+        let kind = match kind {
+            Type::Primitive(Primitive::Boolean) => Kind::Boolean,
+            Type::Primitive(Primitive::Long) => {
+                Kind::Long { is_large: self.columns.large_integers.contains(&id) }
+            }
+            Type::Primitive(Primitive::Double) => Kind::Double,
+            Type::Primitive(Primitive::String) => Kind::String,
+            // Without a node, the field would be inferred again in each round, and one odd value could replace its column.
+            Type::Primitive(Primitive::Decimal { .. } | Primitive::Date | Primitive::Timestamptz)
+                if !matches!(fixed, None | Some(FieldType::Map(_))) =>
+            {
+                Kind::Fixed
+            }
+            Type::List { element_id, element, .. } => {
+                Kind::List(self.node(*element_id, element, path, fixed)?.into())
+            }
+            Type::Map { key, value_id, value, .. } if **key == Type::Primitive(Primitive::String) => {
+                let fixed = if let Some(FieldType::Map(fixed)) = fixed { fixed.as_deref() } else { None };
+                Kind::Map(self.node(*value_id, value, path, fixed)?.into())
+            }
+            Type::Struct { fields } => {
+                Kind::Struct(Some(self.members(fields, path)).filter(|it| !it.is_empty())?)
+            }
+            Type::Primitive(_) | Type::Map { .. } => return None,
+        };
+        Some(Node { kind, lead: None })
+    }
 }
 
 impl Node {

@@ -187,6 +187,22 @@ fn fixed_types_apply_to_stored_and_new_values_alike() {
 }
 
 #[test]
+fn an_odd_value_at_the_start_of_a_commit_does_not_replace_a_column_with_a_fixed_type() {
+    let types = FieldTypes::parse("amount:decimal(9,1),in.day:date,prices:map<decimal(9,1)>").unwrap();
+    let mut lake = Lake { types, ..Lake::of_json() };
+    let usual = json!({ "amount": 1.5, "in": { "day": "2026-07-01" }, "prices": { "tea": 2.5 } });
+    let odd = r#"{"amount":[7],"in":"n/a","prices":{"tea":[1]}}"#;
+    for record in [usual.to_string(), odd.to_owned(), usual.to_string()] {
+        assert_eq!(lake.append_json(&[record]), []);
+        assert_eq!(
+            lake.columns(),
+            ["amount decimal(9, 1)", "in struct<day: date>", "prices map<string, decimal(9, 1)>"]
+        );
+    }
+    assert_eq!(lake.rows(), [usual.clone(), json!({ "prices": { "tea": null }, "extra": odd }), usual]);
+}
+
+#[test]
 fn a_table_of_an_earlier_release_keeps_its_columns() {
     let mut lake = Lake::of_json();
     lake.append_json(&[json!({ "a": 1 })]);
