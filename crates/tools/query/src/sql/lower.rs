@@ -2,6 +2,7 @@
 
 mod arrays;
 mod calls;
+mod durations;
 mod paths;
 mod zones;
 
@@ -296,8 +297,8 @@ impl<'a> Lowering<'a> {
                 return self.call(Op::Not, vec![matches]);
             }
             _ if let Some(how) = comparison(op) => Op::Compare(how),
-            (Binary::Plus, _) => Op::Arithmetic(Arithmetic::Add),
-            (Binary::Minus, _) => Op::Arithmetic(Arithmetic::Subtract),
+            (Binary::Plus, _) => return self.add_or_subtract(Arithmetic::Add, a, b, scope),
+            (Binary::Minus, _) => return self.add_or_subtract(Arithmetic::Subtract, a, b, scope),
             (Binary::Multiply, _) => Op::Arithmetic(Arithmetic::Multiply),
             (Binary::Divide, _) => Op::Arithmetic(Arithmetic::Divide),
             (Binary::Modulo, _) => Op::Arithmetic(Arithmetic::Remainder),

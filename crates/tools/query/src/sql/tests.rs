@@ -171,6 +171,26 @@ fn values_that_are_not_objects_have_no_fields() {
 }
 
 #[test]
+fn a_duration_of_some_weeks_is_not_taken_for_unix_seconds() {
+    let value = r#"{"days": 30, "s": 1782907230, "at": "2026-06-01T12:00:30.250Z"}"#;
+    let month_ago = "2026-06-01T12:00:30.250Z";
+    check_expressions(
+        &record(0, 0, NOW, None, Some(value)),
+        &[
+            ("now() - 30 * interval '1 day'", month_ago),
+            ("_time - days * interval '1 day'", month_ago),
+            ("_time - (interval '30 days')", month_ago),
+            ("_time - 30 * 86400000", month_ago),
+            ("s - days * interval '1 day'", "2026-06-01T12:00:30.000Z"),
+            ("interval '30 days' + interval '1 day'", "2678400000"),
+            ("(_time - at) - interval '1 day' - interval '1 day'", "2419200000"),
+            ("s - 30 + interval '1 day'", "2026-07-02T12:00:00.000Z"),
+            ("_time - s, s - 1782907200", "250 30"),
+        ],
+    );
+}
+
+#[test]
 fn times_are_computed_in_utc() {
     check_expressions(
         &record(0, 0, NOW, None, Some(r#"{"at": "2026-01-31T23:00:00-02:00", "s": 86400}"#)),

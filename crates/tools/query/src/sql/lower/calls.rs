@@ -272,17 +272,17 @@ impl<'a> Lowering<'a> {
     /// Adds the interval if `sign` is 1, and subtracts it if it is −1.
     pub(super) fn add_interval(
         &mut self,
-        time: &'a ast::Expr,
+        start: &'a ast::Expr,
         sign: i64,
         interval: &ast::Interval,
         scope: Scope,
     ) -> Result<Expr, String> {
         let Interval { months, ms } = interval_of(interval)?;
-        let mut time = self.lower(time, scope)?;
+        let mut time = self.lower(start, scope)?;
         self.parse_time_literal(&mut time)?;
         keeping_local(time, |time| {
             let time = if months == 0 {
-                self.call(Op::Function(&functions::BEFORE_INTERVAL), vec![time])?
+                self.before_interval(start, time)?
             } else {
                 self.call(Op::Function(&functions::ADD_MONTHS), vec![time, int(months.saturating_mul(sign))])?
             };
