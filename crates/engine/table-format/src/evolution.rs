@@ -37,7 +37,7 @@ pub(crate) struct Columns {
     pub(crate) partition_names: Vec<String>,
     /// The ids of the columns that have an integer which a double would round.
     pub(crate) large_integers: BTreeSet<i32>,
-    /// Its columns may be replaced without an operator's request. Not so if release 0.4 or an earlier one has created them.
+    /// Whether a rewrite may start without an operator's request. A table of release 0.4 or earlier needs one request first.
     pub(crate) is_replaceable: bool,
 }
 

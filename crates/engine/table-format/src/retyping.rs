@@ -25,9 +25,9 @@ pub struct Flaw {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Remedy {
     Rewrite,
-    /// A rewrite, after `ottla.table.types` has settled between large integers and fractions.
+    /// A type in `ottla.table.types`, and then a rewrite. The field has fractions, and integers that a double would round.
     ChooseNumberType,
-    /// The same, between types that have nothing in common. Their columns may well be meant to be separate.
+    /// A type in `ottla.table.types`, because the columns' types have nothing in common. They may be meant to stay separate.
     ChooseType,
     /// The table's partitioning or sort order needs the column, so only a new table can have another one.
     NewTable,
