@@ -12,6 +12,7 @@ mod progress;
 mod registry;
 mod release;
 mod tables;
+mod toolchain;
 
 /// Consumer groups, share groups and transactions.
 mod coordinators {

@@ -93,7 +93,6 @@ impl Log {
         }
         let due = by_age.into_iter().chain(by_size).min().map(|since| (self.released_at(since), index));
         let Some(work) = self.due_work(due, high_watermark, now) else { return Ok(None) };
-        // Rust 1.95 miscompiles this at `opt-level = 3` if it is written with `Option::take_if` and `Option::or`.
         let obstacle = match work.obstacle {
             // An open transaction does not protect a segment.
             None | Some(Obstacle::OpenTransaction(_)) => {
