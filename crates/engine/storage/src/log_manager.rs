@@ -399,6 +399,13 @@ impl LogManager {
         self.dirs.iter().any(|dir| dir.device().is_hung())
     }
 
+    /// Returns whether the partition's log is known to be on a hung disk. Does not wait.
+    #[must_use]
+    pub fn is_on_hung_dir(&self, partition: &TopicPartition) -> bool {
+        let Some(logs) = self.logs.try_lock() else { return false };
+        logs.get(partition).is_some_and(|entry| entry.dir.device().is_hung())
+    }
+
     /// Returns the previous broker epoch, if every directory was shut down cleanly in it.
     #[must_use]
     pub fn previous_broker_epoch(&self) -> Option<i64> {

@@ -62,11 +62,19 @@ impl Partition {
         state
     }
 
-    /// The directory of the log is not known without the lock. A needless stand-in only causes a retry.
     #[cold]
     fn wait_for_lock(&self) -> Option<MutexGuard<'_, State>> {
         let has_waited = Cell::new(self.stand_in.is_used.load(Ordering::Acquire));
-        serving::lock_unless(&self.state, || has_waited.replace(true) && self.host.log_manager.has_hung_dir())
+        serving::lock_unless(&self.state, || self.may_be_stuck(has_waited.replace(true)))
+    }
+
+    /// Returns whether to give up on the lock's holder. A needless stand-in only causes a retry.
+    ///
+    /// A partition on the hung disk gets no wait, because a change of metadata visits them one by one, and would be late for all other
+    /// partitions. Any other one can still be stuck on that disk, such as during a move.
+    fn may_be_stuck(&self, has_waited: bool) -> bool {
+        let logs = &self.host.log_manager;
+        logs.has_hung_dir() && (has_waited || logs.is_on_hung_dir(&self.id))
     }
 
     #[cold]

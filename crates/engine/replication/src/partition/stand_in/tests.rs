@@ -36,10 +36,12 @@ fn an_append_that_hangs_blocks_nobody_and_the_partition_catches_up_afterwards() 
         let stuck = scope.spawn(append);
         is_stuck.recv().unwrap();
         let waiting = scope.spawn(append);
+        assert!(!partition.may_be_stuck(true));
         while !logs.has_hung_dir() {
             logs.check_devices();
         }
         assert!(matches!(waiting.join().unwrap(), Err(PartitionError::Hung)));
+        assert!(partition.may_be_stuck(false), "no caller waits for a partition on the hung disk");
         let (leader, leader_epoch) = (Some(BrokerId(2)), LeaderEpoch(1));
         partition.follow(&Arc::new(PartitionImage { leader, leader_epoch, partition_epoch: 1, ..image }));
         partition.settings.config.store(LogConfig { retention_ms: 7, ..config });
