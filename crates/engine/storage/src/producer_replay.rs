@@ -75,8 +75,8 @@ pub(crate) fn remember_batches(
         for segment in before {
             let end = segment.find(snapshot_offset)?.map_or(segment.size, |found| found.position);
             let start = if end > left { segment.cut(0, end - left)?.0 } else { 0 };
-            let (file, path) = (segment.file()?, segment.path());
-            let mut scan = segment.scan(&*file, &path, start, end);
+            let file = segment.file()?;
+            let mut scan = segment.scan(&*file, start, end);
             let mut of_segment = Vec::new();
             while let Some((_, header)) = scan.next()? {
                 of_segment.push(header);
@@ -125,8 +125,8 @@ fn has_batch_of(
     let first = segments.partition_point(|segment| segment.base_offset <= offsets.start).saturating_sub(1);
     for segment in segments.iter().skip(first).take_while(|segment| segment.base_offset < offsets.end) {
         let Some(start) = segment.find(offsets.start.max(segment.base_offset))? else { continue };
-        let (file, path) = (segment.file()?, segment.path());
-        let mut scan = segment.scan(&*file, &path, start.position, segment.size);
+        let file = segment.file()?;
+        let mut scan = segment.scan(&*file, start.position, segment.size);
         while let Some((_, header)) = scan.next()?.filter(|(_, it)| it.base_offset < offsets.end) {
             if header.producer_id == producer_id {
                 return Ok(true);
@@ -198,31 +198,27 @@ fn replay_range(
             break;
         }
         let Some(start) = segment.find(from)? else { continue };
-        let (file, path) = (segment.file()?, segment.path());
-        let mut scan = segment.scan(&*file, &path, start.position, segment.size);
+        let file = segment.file()?;
+        let mut scan = segment.scan(&*file, start.position, segment.size);
         while let Some((position, header)) = scan.next()? {
             if header.base_offset >= to && ends_segment {
                 let reason = format!("offset {} lies beyond the segment's end at {to}", header.base_offset);
-                return Err(StorageError::Corrupt { path, position, reason });
+                return Err(segment.corrupt(position, reason));
             }
             if header.base_offset >= to {
                 break;
             }
             if is_decisive(producers, &header) {
                 let checked = inspect(&*file, position, header.size(), check_crc)
-                    .map_err(|e| StorageError::io(&path, e))?;
-                checked.map_err(|error| StorageError::Corrupt {
-                    path: path.clone(),
-                    position,
-                    reason: error.to_string(),
-                })?;
+                    .map_err(|e| StorageError::io(&segment.path(), e))?;
+                checked.map_err(|error| segment.corrupt(position, error.to_string()))?;
             }
             if !header.has_producer_id() {
                 continue;
             }
             let read_marker = || {
                 inspect(&*file, position, header.size(), |batch| marker(&header, batch))
-                    .map_err(|e| StorageError::io(&path, e))
+                    .map_err(|e| StorageError::io(&segment.path(), e))
             };
             aborted.extend(apply_batch(producers, &header, appended, read_marker)?);
         }

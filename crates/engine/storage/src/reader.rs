@@ -1,9 +1,10 @@
 //! Scans the batch headers of a segment, and defines the results of a read.
 
+use std::borrow::Cow;
 use std::io;
 use std::ops::{ControlFlow, Range};
 use std::os::fd::BorrowedFd;
-use std::path::Path;
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -189,8 +190,8 @@ impl LogSlice {
         &self,
         mut visit: impl FnMut(usize, &BatchHeader) -> ControlFlow<()>,
     ) -> io::Result<()> {
-        let mut scan =
-            HeaderScan::new(&*self.file, Path::new(""), self.position, self.position + self.len as u64);
+        let name = PathBuf::new();
+        let mut scan = HeaderScan::of_slice(self, &name);
         loop {
             match scan.next() {
                 Ok(Some((position, header))) => {
@@ -247,19 +248,28 @@ const CHUNKS_IN_A_ROW: u32 = 4;
 /// After this many jumps over large batches, headers are read: mapping the pages between them costs more than it saves.
 const MAPPED_JUMPS_MAX: u32 = 2;
 
+/// Names a file in errors. Most scans have none, so the path is built on demand.
+pub(crate) trait FileName {
+    fn path(&self) -> PathBuf;
+}
+
+impl FileName for PathBuf {
+    fn path(&self) -> PathBuf {
+        self.clone()
+    }
+}
+
 /// Walks the headers of the batches between two positions.
 pub(crate) struct HeaderScan<'a> {
     file: &'a dyn File,
-    path: &'a Path,
+    name: &'a dyn FileName,
     position: u64,
     end: u64,
     /// The ranges that the scan has yet to skip.
     damage: &'a [Damage],
-    chunk: [u8; CHUNK_BYTES],
-    /// Used instead of `chunk` when it is not empty.
-    long_chunk: Vec<u8>,
+    /// The file's bytes from `chunk_position` on.
+    chunk: Cow<'a, [u8]>,
     chunk_position: u64,
-    chunk_len: usize,
     /// Consecutive chunks that each adjoined the one before, or nearly.
     in_a_row: u32,
     /// Consecutive chunks that did not adjoin the one before.
@@ -270,22 +280,25 @@ pub(crate) struct HeaderScan<'a> {
 
 impl<'a> HeaderScan<'a> {
     /// Creates a scan. A batch must begin at `position`, and one must end at `end`.
-    pub(crate) fn new(file: &'a dyn File, path: &'a Path, position: u64, end: u64) -> Self {
-        let (chunk, long_chunk) = ([0; CHUNK_BYTES], Vec::new());
+    pub(crate) fn new(file: &'a dyn File, name: &'a dyn FileName, position: u64, end: u64) -> Self {
         Self {
             file,
-            path,
+            name,
             position,
             end,
             damage: &[],
-            chunk,
-            long_chunk,
-            chunk_position: 0,
-            chunk_len: 0,
+            chunk: Cow::default(),
+            chunk_position: position,
             in_a_row: 0,
             jumps: 0,
             is_long: false,
         }
+    }
+
+    /// Creates a scan of a whole slice. It reads no file if the slice has a copy in memory.
+    pub(crate) fn of_slice(slice: &'a LogSlice, name: &'a dyn FileName) -> Self {
+        let chunk = Cow::Borrowed(slice.copied().unwrap_or_default());
+        Self { chunk, ..Self::new(&*slice.file, name, slice.position, slice.position + slice.len as u64) }
     }
 
     /// Makes all reads large, for a scan that may cover many batches.
@@ -295,13 +308,11 @@ impl<'a> HeaderScan<'a> {
 
     /// Applies `look` to the batch at `position`, which [`Self::next`] has just returned.
     pub(crate) fn inspect<T>(&self, position: u64, look: impl Fn(&[u8]) -> T) -> Result<T, StorageError> {
-        let (start, len) =
-            (clamp::size(position - self.chunk_position), clamp::size(self.position - position));
-        match self.long_chunk.get(..self.chunk_len).and_then(|chunk| chunk.get(start..start + len)) {
+        let start = clamp::size(position - self.chunk_position);
+        let len = clamp::size(self.position - position);
+        match self.chunk.get(start..start + len) {
             Some(batch) => Ok(look(batch)),
-            None => {
-                inspect(self.file, position, len, look).map_err(|error| StorageError::io(self.path, error))
-            }
+            None => inspect(self.file, position, len, look).map_err(|error| self.failed(error)),
         }
     }
 
@@ -327,40 +338,41 @@ impl<'a> HeaderScan<'a> {
     }
 
     fn header_bytes(&mut self) -> Result<&[u8], StorageError> {
-        let skip = self.position.checked_sub(self.chunk_position).and_then(|skip| usize::try_from(skip).ok());
-        let start = match skip {
-            Some(start) if start + BATCH_HEADER_LEN <= self.chunk_len => start,
-            _ => {
-                let is_next =
-                    skip.is_some_and(|skip| skip <= self.chunk_len + CHUNK_BYTES / 2) && self.chunk_len > 0;
-                self.in_a_row = if is_next { self.in_a_row + 1 } else { 0 };
-                self.jumps = if is_next { 0 } else { self.jumps.saturating_add(1) };
-                self.read_chunk()?;
-                0
-            }
-        };
-        let chunk = if self.long_chunk.is_empty() { &self.chunk[..] } else { &self.long_chunk };
-        Ok(chunk.get(start..self.chunk_len).unwrap_or_default())
+        let skip = clamp::size(self.position - self.chunk_position);
+        if skip.saturating_add(BATCH_HEADER_LEN) <= self.chunk.len() {
+            return Ok(self.chunk.get(skip..).unwrap_or_default());
+        }
+        let is_next = !self.chunk.is_empty() && skip <= self.chunk.len() + CHUNK_BYTES / 2;
+        self.in_a_row = if is_next { self.in_a_row + 1 } else { 0 };
+        self.jumps = if is_next { 0 } else { self.jumps.saturating_add(1) };
+        self.read_chunk()?;
+        Ok(&self.chunk)
     }
 
     fn read_chunk(&mut self) -> Result<(), StorageError> {
-        let is_long = self.is_long || self.in_a_row >= CHUNKS_IN_A_ROW;
-        let doubled = (2 * self.long_chunk.len()).clamp(LONG_CHUNK_BYTES_MIN, LONG_CHUNK_BYTES_MAX);
-        self.long_chunk.resize(if is_long { doubled } else { 0 }, 0);
-        let chunk = if self.long_chunk.is_empty() { &mut self.chunk[..] } else { &mut self.long_chunk };
-        let wanted = clamp::size(self.end - self.position).min(chunk.len());
-        let chunk = chunk.get_mut(..wanted).unwrap_or_default();
-        let read = if self.jumps > MAPPED_JUMPS_MAX {
-            self.file.read_at(chunk, self.position)
+        let bytes_max = if self.is_long || self.in_a_row >= CHUNKS_IN_A_ROW {
+            (2 * self.chunk.len()).clamp(LONG_CHUNK_BYTES_MIN, LONG_CHUNK_BYTES_MAX)
         } else {
-            copy_at(self.file, chunk, self.position)
+            CHUNK_BYTES
         };
-        self.chunk_len = read.map_err(|error| StorageError::io(self.path, error))?;
+        let mut chunk = std::mem::take(&mut self.chunk).into_owned();
+        chunk.resize(clamp::size(self.end - self.position).min(bytes_max), 0);
+        let read = if self.jumps > MAPPED_JUMPS_MAX {
+            self.file.read_at(&mut chunk, self.position)
+        } else {
+            copy_at(self.file, &mut chunk, self.position)
+        };
+        chunk.truncate(read.map_err(|error| self.failed(error))?);
+        self.chunk = Cow::Owned(chunk);
         self.chunk_position = self.position;
         Ok(())
     }
 
+    fn failed(&self, error: io::Error) -> StorageError {
+        StorageError::io(&self.name.path(), error)
+    }
+
     fn corrupt(&self, reason: String) -> StorageError {
-        StorageError::Corrupt { path: self.path.to_owned(), position: self.position, reason }
+        StorageError::Corrupt { path: self.name.path(), position: self.position, reason }
     }
 }

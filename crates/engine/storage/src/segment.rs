@@ -18,7 +18,7 @@ use crate::location::{
     DELETED_SUFFIX, INDEX_SUFFIX, LOG_SUFFIX, LogLocation, OPTIONAL_SUFFIXES, SEGMENT_SUFFIXES,
 };
 use crate::offset_index::OffsetIndex;
-use crate::reader::HeaderScan;
+use crate::reader::{FileName, HeaderScan};
 use crate::sparse_batches::SparseBatches;
 use crate::time_index::{MaxTimestamp, NO_TIMESTAMP, TimeIndex};
 use crate::txn_index::TxnIndex;
@@ -70,6 +70,12 @@ pub(crate) struct Segment {
 pub(crate) struct BatchAt {
     pub(crate) position: u64,
     pub(crate) header: BatchHeader,
+}
+
+impl FileName for Segment {
+    fn path(&self) -> PathBuf {
+        self.path()
+    }
 }
 
 impl Segment {
@@ -260,21 +266,15 @@ impl Segment {
     pub(crate) fn first_timestamp(&mut self) -> Result<Option<i64>, StorageError> {
         let is_readable = self.size > 0 && self.damage.first().is_none_or(|first| first.positions.start > 0);
         if self.first_timestamp.is_none() && is_readable {
-            let found = self.scan(&*self.file()?, &self.path(), 0, self.size).next()?;
+            let found = self.scan(&*self.file()?, 0, self.size).next()?;
             self.first_timestamp = found.map(|(_, header)| header.max_timestamp);
         }
         Ok(self.first_timestamp)
     }
 
     /// Scans the headers between two positions, except in the known damage.
-    pub(crate) fn scan<'a>(
-        &'a self,
-        file: &'a dyn File,
-        path: &'a std::path::Path,
-        from: u64,
-        to: u64,
-    ) -> HeaderScan<'a> {
-        let mut scan = HeaderScan::new(file, path, from, to);
+    pub(crate) fn scan<'a>(&'a self, file: &'a dyn File, from: u64, to: u64) -> HeaderScan<'a> {
+        let mut scan = HeaderScan::new(file, self, from, to);
         scan.skip(&self.damage);
         scan
     }
@@ -294,8 +294,8 @@ impl Segment {
             return Ok(None);
         }
         let indexed = self.index.position_before(offset).map_err(|e| self.failed(e))?;
-        let (file, path) = (self.file()?, self.path());
-        let mut scan = self.scan(&*file, &path, indexed.max(positions.start), positions.end);
+        let file = self.file()?;
+        let mut scan = self.scan(&*file, indexed.max(positions.start), positions.end);
         let mut next = scan.next().map_err(|error| self.blame_index(error, indexed))?;
         let is_intact = !self.damage.iter().any(|it| it.positions.contains(&indexed));
         if indexed > positions.start
@@ -303,7 +303,7 @@ impl Segment {
             && next.is_none_or(|(_, header)| header.base_offset > offset)
         {
             let reason = format!("the index leads past offset {offset}");
-            return Err(self.blame_index(StorageError::Corrupt { path, position: indexed, reason }, indexed));
+            return Err(self.blame_index(self.corrupt(indexed, reason), indexed));
         }
         while let Some((position, header)) = next {
             if header.last_offset() >= offset {
@@ -358,8 +358,8 @@ impl Segment {
     /// there is none.
     pub(crate) fn end_before(&self, offset: Offset) -> Result<Offset, StorageError> {
         let from = self.index.position_before(Offset(offset.0 - 1)).map_err(|e| self.failed(e))?;
-        let (file, path) = (self.file()?, self.path());
-        let (mut scan, mut end) = (self.scan(&*file, &path, from, self.size), self.base_offset);
+        let file = self.file()?;
+        let (mut scan, mut end) = (self.scan(&*file, from, self.size), self.base_offset);
         while let Some((_, header)) = scan.next()?.filter(|(_, header)| header.last_offset() < offset) {
             end = header.next_offset();
         }
@@ -372,8 +372,8 @@ impl Segment {
     pub(crate) fn cut(&self, start: u64, limit: u64) -> Result<(u64, Option<Offset>), StorageError> {
         let from = self.index.batch_before(limit).map_err(|e| self.failed(e))?.max(start);
         let (mut end, mut next_offset) = (from, None);
-        let (file, path) = (self.file()?, self.path());
-        let mut scan = self.scan(&*file, &path, from, self.size);
+        let file = self.file()?;
+        let mut scan = self.scan(&*file, from, self.size);
         while let Some((position, header)) = scan.next()? {
             if position + header.size() as u64 > limit {
                 // The excluded batch's base offset serves as well as the previous batch's end offset.
@@ -403,8 +403,8 @@ impl Segment {
 
     pub(crate) fn last_batch(&self) -> Result<Option<BatchAt>, StorageError> {
         let from = self.index.batch_before(self.size).map_err(|e| self.failed(e))?;
-        let (file, path) = (self.file()?, self.path());
-        let mut scan = self.scan(&*file, &path, from, self.size);
+        let file = self.file()?;
+        let mut scan = self.scan(&*file, from, self.size);
         let mut last = None;
         while let Some((position, header)) = scan.next()? {
             last = Some(BatchAt { position, header });

@@ -239,8 +239,8 @@ impl Reading<'_> {
         {
             return Ok((end, next_offset));
         }
-        let (file, path) = (self.segment.file()?, self.segment.path());
-        let first = self.segment.scan(&*file, &path, start, self.segment.size).next()?;
+        let file = self.segment.file()?;
+        let first = self.segment.scan(&*file, start, self.segment.size).next()?;
         Ok(first
             .map_or((start, self.end), |(_, header)| (start + header.size() as u64, header.next_offset())))
     }

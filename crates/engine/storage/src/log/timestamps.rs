@@ -11,12 +11,12 @@
 
 mod search;
 
+use std::sync::Arc;
 use std::task::Poll;
 
 use model::Offset;
 
 use super::{Log, StorageError};
-use crate::location::LOG_SUFFIX;
 use crate::segment::Segment;
 use crate::time_index::MaxTimestamp;
 use search::{Outcome, Search};
@@ -235,14 +235,12 @@ impl Log {
         // A read tells a gap that compaction has left from a damaged offset.
         let read = self.read(from, self.log_end_offset, usize::MAX, true)?;
         let Some((slice, extent)) = read.slice.zip(read.extent) else { return Ok(None) };
-        self.check_first_batch(&extent)?;
-        Ok(Some(Search {
-            path: self.location.path(extent.segment, LOG_SUFFIX),
-            slice,
-            extent,
-            from,
-            timestamp,
-        }))
+        // The offset of a recent batch comes from memory, and the search compares the header with it.
+        let is_recent = self.stored.as_ref().is_some_and(|it| it.file.recent().holding(from).is_some());
+        if !is_recent {
+            self.check_first_batch(&extent)?;
+        }
+        Ok(Some(Search { location: Arc::clone(&self.location), slice, extent, from, timestamp }))
     }
 
     /// Returns the last offset of the batch that `max` names, if compaction has emptied it.

@@ -86,8 +86,8 @@ pub(super) fn update_checkpoint(
 pub(super) fn epochs_of_batches(segments: &[Segment]) -> Result<LeaderEpochCache, StorageError> {
     let mut epochs = LeaderEpochCache::default();
     for segment in segments {
-        let (file, path) = (segment.file()?, segment.path());
-        let mut scan = segment.scan(&*file, &path, 0, segment.size);
+        let file = segment.file()?;
+        let mut scan = segment.scan(&*file, 0, segment.size);
         while let Some((_, header)) = scan.next()? {
             note_epoch(&mut epochs, header.partition_leader_epoch, header.base_offset);
         }
@@ -109,8 +109,8 @@ pub(crate) fn with_earlier_epochs(
     let mut epochs = LeaderEpochCache::default();
     for segment in segments.iter().take_while(|segment| segment.base_offset < known_from) {
         let Some(first) = segment.find(log_start_offset.max(segment.base_offset))? else { continue };
-        let (file, path) = (segment.file()?, segment.path());
-        let mut scan = segment.scan(&*file, &path, first.position, segment.size);
+        let file = segment.file()?;
+        let mut scan = segment.scan(&*file, first.position, segment.size);
         while let Some((_, header)) = scan.next()?.filter(|(_, header)| header.base_offset < known_from) {
             note_epoch(&mut epochs, header.partition_leader_epoch, header.base_offset);
         }

@@ -131,8 +131,8 @@ fn scan_tail(segments: &[Segment], recovery_point: Offset) -> Result<Tail, Stora
             }
             continue;
         };
-        let (file, path) = (segment.file()?, segment.path());
-        let mut scan = segment.scan(&*file, &path, start.position, segment.size);
+        let file = segment.file()?;
+        let mut scan = segment.scan(&*file, start.position, segment.size);
         while let Some((_, header)) = scan.next()? {
             PendingGaps::add(&mut tail.gaps, end, &header);
             tail.has_marker |= header.attributes.is_control();

@@ -48,8 +48,8 @@ impl Segment {
     pub(crate) fn check_base_offset(&self, batch: BatchAt, end: Offset) -> Result<(), StorageError> {
         let BatchAt { position, header } = batch;
         let from = self.index.batch_before(position.saturating_sub(1)).map_err(|error| self.failed(error))?;
-        let (file, path) = (self.file()?, self.path());
-        let (mut scan, mut floor) = (self.scan(&*file, &path, from, position), self.base_offset);
+        let file = self.file()?;
+        let (mut scan, mut floor) = (self.scan(&*file, from, position), self.base_offset);
         while let Some((_, previous)) = scan.next()? {
             floor = previous.next_offset();
         }
@@ -81,8 +81,8 @@ impl Segment {
         offset: Offset,
         end: Offset,
     ) -> Result<Option<BatchAt>, StorageError> {
-        let (file, path) = (self.file()?, self.path());
-        let (mut scan, mut before) = (self.scan(&*file, &path, position, self.size), None);
+        let file = self.file()?;
+        let (mut scan, mut before) = (self.scan(&*file, position, self.size), None);
         let mut cursor = BatchCursor::within(floor..end);
         while let Some((position, header)) = scan.next()? {
             let is_second = cursor.next_offset() > offset;

@@ -77,8 +77,9 @@ impl Segment {
         if !std::mem::replace(&mut rest.has_begun, true) {
             found = self.skip_known_batches(&mut rest)?.unwrap_or(found);
         }
-        let (file, path, Range { start, end }) = (self.file()?, self.path(), rest.positions.clone());
-        let mut scan = self.scan(&*file, &path, start, end).in_long_chunks();
+        let file = self.file()?;
+        let Range { start, end } = rest.positions.clone();
+        let mut scan = self.scan(&*file, start, end).in_long_chunks();
         while is_complete && let Some((position, header)) = scan.next()? {
             found.raise(MaxTimestamp::of(&header));
             rest.advance(position + header.size() as u64, found);

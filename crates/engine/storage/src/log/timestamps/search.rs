@@ -1,13 +1,15 @@
 //! The part of a lookup by time that reads batches. It needs no lock.
 
 use std::path::PathBuf;
+use std::sync::Arc;
 
 use model::batch::{BatchHeader, TimestampType, check_crc};
 use model::{LeaderEpoch, Offset};
 
 use crate::error::StorageError;
 use crate::extent::Extent;
-use crate::reader::{HeaderScan, LogSlice};
+use crate::location::{LOG_SUFFIX, LogLocation};
+use crate::reader::{FileName, HeaderScan, LogSlice};
 use crate::stored_records::with_records;
 
 /// A record found by its timestamp.
@@ -23,7 +25,7 @@ pub struct TimestampOffset {
 pub(super) struct Search {
     pub(super) slice: LogSlice,
     pub(super) extent: Extent,
-    pub(super) path: PathBuf,
+    pub(super) location: Arc<LogLocation>,
     pub(super) from: Offset,
     pub(super) timestamp: i64,
 }
@@ -35,12 +37,17 @@ pub(super) enum Outcome {
     NoneBelow(Offset),
 }
 
+impl FileName for Search {
+    fn path(&self) -> PathBuf {
+        self.location.path(self.extent.segment, LOG_SUFFIX)
+    }
+}
+
 impl Search {
     pub(super) fn run(&self) -> Result<Outcome, StorageError> {
-        let Self { slice, extent, path, from, timestamp } = self;
-        let corrupt = |position| move |reason| StorageError::Corrupt { path: path.clone(), position, reason };
-        let mut scan = HeaderScan::new(slice.source(), path, extent.positions.start, extent.positions.end)
-            .in_long_chunks();
+        let Self { slice, extent, from, timestamp, .. } = self;
+        let corrupt = |position| move |reason| StorageError::Corrupt { path: self.path(), position, reason };
+        let mut scan = HeaderScan::of_slice(slice, self).in_long_chunks();
         let (mut cursor, mut found) = (extent.cursor_at(extent.offsets.start), None);
         while let Some((position, header)) = scan.next()? {
             let header = cursor.accept(header).map_err(corrupt(position))?;
