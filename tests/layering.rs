@@ -59,7 +59,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
     ("command-support", &["model", "config", "platform", "client", "query"]),
     (
         "record-commands",
-        &["config", "model", "client", "command-support", "query", "record-codec", "schema-formats"],
+        &["config", "model", "client", "command-support", "query", "record-codec", "schema-formats", "units"],
     ),
     (
         "commands",

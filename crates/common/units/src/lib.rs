@@ -27,10 +27,13 @@ pub fn time_ms(symbol: &str) -> Option<u64> {
 /// milliseconds, microseconds and nanoseconds have 10, 13, 16 and 19 digits.
 #[must_use]
 pub fn unix_unit_ns(count: u64) -> Option<i64> {
-    match count.checked_ilog10()? + 1 {
-        digits @ (10 | 13 | 16 | 19) => Some(10_i64.pow(19 - digits)),
-        _ => None,
-    }
+    unix_unit_ns_of_digits(count.checked_ilog10()? + 1)
+}
+
+/// Like [`unix_unit_ns`], for a number that is written with this many digits.
+#[must_use]
+pub fn unix_unit_ns_of_digits(digits: u32) -> Option<i64> {
+    matches!(digits, 10 | 13 | 16 | 19).then(|| 10_i64.pow(19 - digits))
 }
 
 /// Returns the length of a unit in bytes, ignoring case. `KiB` and `Ki` are 1,024 bytes, and `KB` is 1,000.

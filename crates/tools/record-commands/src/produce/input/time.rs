@@ -15,10 +15,8 @@ pub(super) fn record_timestamp(text: &str) -> Result<i64, String> {
 pub(super) fn instant_ns(text: &str) -> Result<i128, String> {
     let text = text.trim();
     // Leading zeros count, so that a column of fixed width has one unit.
-    let unix = |number: u64| match text.len() {
-        10 | 13 | 16 | 19 => Some(i128::from(number) * 10i128.pow(19 - text.len() as u32)),
-        _ => None,
-    };
+    let unit_ns = u32::try_from(text.len()).ok().and_then(units::unix_unit_ns_of_digits);
+    let unix = |count: u64| Some(i128::from(count) * i128::from(unit_ns?));
     text.parse().map_or_else(|_| iso_ns(text), unix).ok_or_else(|| {
         format!(
             "{} is not a time: expected ISO 8601 such as 2026-07-01T12:00:30Z, or Unix time with 10, 13, 16 or 19 digits",
