@@ -1,4 +1,4 @@
-//! The procedures of `docs/replacement.md` and `docs/scaling.md`: addresses change hands, disks are replaced or fill up, brokers are added and removed.
+//! The procedures of `docs/replacement.md` and `docs/administration.md`: addresses change hands, disks are replaced or fill up, brokers are added and removed.
 
 use model::ErrorCode;
 use protocol::messages::api_versions::ApiVersionsRequest;
