@@ -178,14 +178,10 @@ impl Producer {
     /// The topic or partition does not exist, or the client is not authorized to see it.
     pub async fn send(&self, record: NewRecord) -> Result<Delivery, ClientError> {
         let shared = &self.shared;
-        let deadline = Instant::now() + shared.options.delivery_timeout;
-        let known = loop {
-            match self.topic(&record.topic).await {
-                Err(error) if error.is_of_network() && Instant::now() < deadline => {
-                    tokio::time::sleep(PAUSE).await;
-                }
-                known => break known?,
-            }
+        let known = match shared.cluster.cached_topic(&record.topic) {
+            Some(known) => known,
+            // Boxed, because this large future would otherwise be moved for every record.
+            None => Box::pin(self.topic_with_retries(&record.topic)).await?,
         };
         if let Some(asked) = record.partition.filter(|asked| known.partition(*asked).is_none()) {
             let (topic, count) = (&record.topic, known.partitions.len());
@@ -201,6 +197,18 @@ impl Producer {
         let delivery = shared.queues.lock().push(&shared.options, &record, &known.partitions);
         shared.work.notify_one();
         Ok(delivery)
+    }
+
+    async fn topic_with_retries(&self, topic: &str) -> Result<Arc<Topic>, ClientError> {
+        let deadline = Instant::now() + self.shared.options.delivery_timeout;
+        loop {
+            match self.topic(topic).await {
+                Err(error) if error.is_of_network() && Instant::now() < deadline => {
+                    tokio::time::sleep(PAUSE).await;
+                }
+                known => return known,
+            }
+        }
     }
 
     async fn topic(&self, topic: &str) -> Result<Arc<Topic>, ClientError> {

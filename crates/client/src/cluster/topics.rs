@@ -95,6 +95,13 @@ impl Cluster {
         self.state.lock().pinned_ids.get(name).copied()
     }
 
+    /// Returns the topic if [`Self::topic`] would return it without a request.
+    pub(crate) fn cached_topic(&self, name: &str) -> Option<Arc<Topic>> {
+        let state = self.state.lock();
+        let topic = state.topics.get(name)?;
+        state.pinned_ids.get(name).is_none_or(|pinned| *pinned == topic.id).then(|| Arc::clone(topic))
+    }
+
     async fn topic_by_name(&self, name: &str) -> Result<Arc<Topic>, ClientError> {
         if let Some(known) = self.state.lock().topics.get(name) {
             return Ok(Arc::clone(known));

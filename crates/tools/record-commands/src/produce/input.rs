@@ -68,8 +68,9 @@ impl InputRecord {
     /// Returns the size of the key, value and headers.
     pub(super) fn size_bytes(&self) -> usize {
         let NewRecord { key, value, headers, .. } = &self.record;
-        let parts = [key, value].into_iter().chain(headers.iter().map(|(_, value)| value)).flatten();
-        parts.map(bytes::Bytes::len).chain(headers.iter().map(|(name, _)| name.len())).sum()
+        let len = |part: &Option<bytes::Bytes>| part.as_ref().map_or(0, bytes::Bytes::len);
+        let header_bytes: usize = headers.iter().map(|(name, value)| name.len() + len(value)).sum();
+        len(key) + len(value) + header_bytes
     }
 }
 
