@@ -28,6 +28,7 @@ ON_ONE_NODE: dict[str, tuple[Load, str]] = {
     "metadata": (loads.repeating(500, loads.metadata_of_1000_partitions), "µs per request"),
     "configs": (loads.repeating(60, loads.settings_of_100_topics), "µs per request"),
     "lookup-by-time": (loads.repeating(100, loads.lookup_by_time_in_500_partitions), "µs per request"),
+    "seek-by-time": (loads.repeating(100, loads.seek_in_100_partitions), "µs per request"),
 }
 OTHERS = ["idle-cluster", "uploads", "produce-command"]
 

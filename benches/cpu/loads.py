@@ -195,9 +195,27 @@ def settings_of_100_topics(broker: Broker) -> bytes:
     return request(frames.DESCRIBE_CONFIGS, 1, resources + b"\0")
 
 
+def lookup_by_time(topic: str, partitions: int, timestamp: int) -> bytes:
+    entries = array(struct.pack(">iiq", partition, -1, timestamp) for partition in range(partitions))
+    return request(frames.LIST_OFFSETS, 5, struct.pack(">ib", -1, 0) + array([string(topic) + entries]))
+
+
 def lookup_by_time_in_500_partitions(broker: Broker) -> bytes:
-    partitions = array(struct.pack(">iiq", partition, -1, 1) for partition in range(500))
-    return request(frames.LIST_OFFSETS, 5, struct.pack(">ib", -1, 0) + array([string(broker.create_topic(500)) + partitions]))
+    """Each partition has one small batch."""
+    return lookup_by_time(broker.create_topic(500), 500, 1)
+
+
+def seek_in_100_partitions(broker: Broker) -> bytes:
+    """Looks up the time of the 21st of 100 full batches."""
+    topic = broker.create_topic(100)
+    connection = broker.connect()
+    written_at = []
+    for _ in range(100):
+        time.sleep(0.002)
+        written_at.append(int(time.time() * 1000))
+        batch = frames.batch(frames.events()[:FULL_BATCH])
+        connection.produce(topic, [frames.produce_request(topic, range(100), batch)])
+    return lookup_by_time(topic, 100, written_at[20])
 
 
 def idling(broker: Broker) -> Pass:

@@ -49,7 +49,7 @@ def process_seconds(pid: int) -> float:
     return time.clock_gettime(~pid << 3 | 2)
 
 
-def measure(broker: Broker, work: Pass, idle_cores: float = 0) -> Cost:
+def measure(broker: Broker, work: Pass) -> Cost:
     def counters() -> tuple[float, float, float]:
         return sum(map(process_seconds, broker.pids)), sum(map(compiler_seconds, broker.pids)), time.monotonic()
 
@@ -57,7 +57,7 @@ def measure(broker: Broker, work: Pass, idle_cores: float = 0) -> Cost:
     before = counters()
     units = work.run()
     cpu, compiling, elapsed = (end - start for start, end in zip(before, counters()))
-    return Cost((cpu - compiling - idle_cores * elapsed) / units, compiling / units, elapsed / units)
+    return Cost((cpu - compiling) / units, compiling / units, elapsed / units)
 
 
 def sleeping(seconds: float) -> Pass:
@@ -66,6 +66,10 @@ def sleeping(seconds: float) -> Pass:
         return seconds
 
     return Pass(run)
+
+
+def idle_cores(broker: Broker) -> float:
+    return min(measure(broker, sleeping(0.5)).cpu for _ in range(3))
 
 
 def compare(load: Load, brokers: Sequence[Broker], rounds: int, subtracts_idle: bool = True) -> list[float]:
@@ -77,9 +81,11 @@ def compare(load: Load, brokers: Sequence[Broker], rounds: int, subtracts_idle: 
                 cost = measure(broker, work)
                 if cost.compiling < cost.cpu / 4:
                     break
-        idle = [min(measure(broker, sleeping(0.5)).cpu for _ in range(3)) if subtracts_idle else 0 for broker in brokers]
-        results = [[measure(*each).cpu for each in zip(brokers, passes, idle)] for _ in range(rounds)]
-        return [statistics.median(costs) for costs in zip(*results)]
+        idle_before = [idle_cores(broker) if subtracts_idle else 0 for broker in brokers]
+        results = [[measure(*each) for each in zip(brokers, passes)] for _ in range(rounds)]
+        # A broker may still have been removing the topics of the previous load.
+        idle = [min(before, idle_cores(broker)) for before, broker in zip(idle_before, brokers)]
+        return [statistics.median(cost.cpu - cores * cost.elapsed for cost in costs) for cores, costs in zip(idle, zip(*results))]
     finally:
         for broker in brokers:
             broker.clear()
