@@ -7,9 +7,16 @@ use std::time::Duration;
 use model::{BrokerId, ErrorCode, Uuid};
 use tokio::time::Instant;
 
-use super::{Cluster, PAUSE, PAUSE_MAX};
+use super::{Cluster, PAUSE, PAUSE_MAX, State};
 use crate::ClientError;
 use crate::metadata::{Topic, Topics};
+
+impl State {
+    /// Returns the id to which `name` is pinned, if `topic` has another one.
+    fn conflicting_pin(&self, name: &str, topic: &Topic) -> Option<Uuid> {
+        self.pinned_ids.get(name).copied().filter(|pinned| *pinned != topic.id && !topic.id.is_zero())
+    }
+}
 
 impl Cluster {
     /// Sets how often producers and group members check for new partitions and topics (`metadata.max.age.ms`). The default is
@@ -38,10 +45,7 @@ impl Cluster {
     /// The topic does not exist, the client is not authorized to see it, or its id is not the [pinned](Self::pin_topic) one.
     pub async fn topic(&self, name: &str) -> Result<Arc<Topic>, ClientError> {
         let topic = self.topic_by_name(name).await?;
-        let pinned = self.state.lock().pinned_ids.get(name).copied();
-        let Some(pinned) = pinned.filter(|pinned| *pinned != topic.id && !topic.id.is_zero()) else {
-            return Ok(topic);
-        };
+        let Some(pinned) = self.state.lock().conflicting_pin(name, &topic) else { return Ok(topic) };
         let cluster = self.options.bootstrap.first().map(|(host, port)| format!(" at {host}:{port}"));
         Err(ClientError::Refused {
             code: ErrorCode::InconsistentTopicId,
@@ -99,7 +103,7 @@ impl Cluster {
     pub(crate) fn cached_topic(&self, name: &str) -> Option<Arc<Topic>> {
         let state = self.state.lock();
         let topic = state.topics.get(name)?;
-        state.pinned_ids.get(name).is_none_or(|pinned| *pinned == topic.id).then(|| Arc::clone(topic))
+        state.conflicting_pin(name, topic).is_none().then(|| Arc::clone(topic))
     }
 
     async fn topic_by_name(&self, name: &str) -> Result<Arc<Topic>, ClientError> {
