@@ -35,7 +35,7 @@ COPY --chown=1000:0 etc/confluent /etc/confluent
 COPY --chown=1000:0 opt /opt
 WORKDIR /opt/kafka
 
-FROM rust:1.95-bookworm AS build
+FROM rust:1.100-bookworm AS build
 WORKDIR /source
 # Only what the compiler reads, so that no other change repeats the compile. Cargo needs a manifest and a target for each workspace member.
 COPY Cargo.toml Cargo.lock ./

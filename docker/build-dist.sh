@@ -2,7 +2,7 @@
 # Builds target/dist/ottla for this machine with profile-guided optimisation (PGO): an instrumented build, typical loads on it
 # (docker/train.sh), and a second build that uses their profile. See docs/install.md.
 #
-# It needs an llvm-profdata of the compiler's LLVM version: from `rustup component add llvm-tools`, from Debian, or in PATH.
+# It needs an llvm-profdata of the compiler's LLVM version: from `rustup component add llvm-tools`, or in PATH.
 set -euo pipefail
 
 # The crates that the loads exercise. Profiling the others would mark all their code as cold, and have it optimised for size.
@@ -24,10 +24,10 @@ fi
 script=$(realpath "${BASH_SOURCE[0]}")
 cd "${script%/*}/.."
 llvm=$(rustc -vV | sed -n 's/^LLVM version: \([0-9]*\).*/\1/p')
-PATH=$(rustc --print target-libdir)/../bin:/usr/lib/llvm-$llvm/bin:$PATH
+PATH=$(rustc --print target-libdir)/../bin:$PATH
 # Another version would reject the profile, but only after the first build.
 [[ $(llvm-profdata merge --version 2> /dev/null) == *"version $llvm."* ]] ||
-  { echo "failed to find llvm-profdata $llvm; run 'rustup component add llvm-tools', or install Debian's llvm-$llvm" >&2; exit 1; }
+  { echo "failed to find llvm-profdata $llvm; run 'rustup component add llvm-tools'" >&2; exit 1; }
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 export RUSTC_WORKSPACE_WRAPPER=$script OTTLA_PGO_DIR=$work

@@ -5,8 +5,8 @@
 #   docker/cross-build.sh aarch64-unknown-linux-gnu test -p storage               runs tests under qemu-user
 #   docker/cross-build.sh aarch64-apple-darwin check                              cannot link, which needs Apple's SDK
 #
-# The cargo command defaults to `build`. The standard library is compiled from source, so no target needs a prebuilt one.
-# Needs micromamba, which installs Rust and zig into OTTLA_CACHE (default: ~/.cache/ottla). Linux arm64 also needs the Debian
+# The cargo command defaults to `build`. Needs rustup, which adds the target's standard library.
+# macOS also needs micromamba, which installs zig into OTTLA_CACHE (default: ~/.cache/ottla). Linux arm64 needs the Debian
 # packages gcc-aarch64-linux-gnu, libc6-dev-arm64-cross and, to run anything, qemu-user.
 set -euo pipefail
 fail() { echo "docker/cross-build.sh: $*" >&2; exit 2; }
@@ -16,9 +16,7 @@ shift
 if [[ $# -gt 0 && $1 != -* ]]; then command=$1; shift; fi
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 tools=${OTTLA_CACHE:-$HOME/.cache/ottla}/cross
-# The same version as in .ci/run.
-rust=1.95.0
-zig=0.13.0
+zig=0.15.2
 
 # install_once DIR ARGUMENT...: creates a conda environment, unless an earlier run has.
 install_once() {
@@ -49,8 +47,5 @@ case $target in
   *) fail "unknown target $target; use aarch64-unknown-linux-gnu or aarch64-apple-darwin" ;;
 esac
 
-# Without its dependencies, which include a second C compiler.
-install_once "$tools/rust-$rust" --no-deps "rust=$rust" "rust-std-x86_64-unknown-linux-gnu=$rust" "rust-src=$rust"
-export PATH=$tools/rust-$rust/bin:$PATH
-# -Zbuild-std is unstable.
-RUSTC_BOOTSTRAP=1 exec cargo "$command" --target "$target" -Zbuild-std=std,panic_unwind "$@"
+rustup target add "$target" >&2
+exec cargo "$command" --target "$target" "$@"

@@ -19,7 +19,7 @@ defaults:
 
 env:
   # The same version as in .ci/run.
-  RUSTUP_TOOLCHAIN: 1.95.0
+  RUSTUP_TOOLCHAIN: 1.100.1
 
 jobs:
   test:

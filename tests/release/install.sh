@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Installs what the release check needs beyond tests/install.sh. Needs root on Debian 12, and micromamba.
+# Installs what the release check needs beyond tests/install.sh. Needs root on Debian 12, rustup and micromamba.
 # Missing Debian packages are installed only with --install, or if CI=true.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
@@ -11,8 +11,6 @@ exec 9> "$cache/install.lock"; flock 9
 
 packages=()
 for package in docker-registry mmdebstrap; do command -v $package > /dev/null || packages+=("$package"); done
-llvm=$(rustc -vV | sed -n 's/^LLVM version: \([0-9]*\).*/\1/p')
-[ -x "$(rustc --print target-libdir)/../bin/llvm-profdata" ] || command -v "llvm-profdata-$llvm" > /dev/null || packages+=("llvm-$llvm")
 if [ ${#packages[@]} -gt 0 ]; then
   [[ ${1:-} = --install || ${CI:-} = true ]] || { echo "Missing Debian packages: ${packages[*]}; run: tests/release/install.sh --install" >&2; exit 1; }
   apt-get update
@@ -28,5 +26,6 @@ if [ "$(cat "$cache/docker/versions" 2> /dev/null)" != "${docker_tools[*]}" ]; t
   ln -s "$cache"/docker/bin/docker-{buildx,compose} "$cache/docker/config/cli-plugins"
   echo "${docker_tools[*]}" > "$cache/docker/versions"
 fi
+[ -x "$(rustc --print target-libdir)/../bin/llvm-profdata" ] || rustup component add llvm-tools
 # The container tests have no network.
 cargo fetch --locked

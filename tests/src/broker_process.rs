@@ -292,20 +292,14 @@ impl DataDir {
     }
 }
 
-/// The program under test: `OTTLA_BIN`, or what cargo built beside this test.
+/// The program under test: `OTTLA_BIN`, or what cargo built for this test.
 #[must_use]
 pub fn binary() -> PathBuf {
     if let Some(path) = std::env::var_os("OTTLA_BIN") {
         return path.into();
     }
-    let mut path = std::env::current_exe().expect("own path");
-    path.pop();
-    if path.ends_with("deps") {
-        path.pop();
-    }
-    let path = path.join("ottla");
-    assert!(path.exists(), "{} is missing: run `cargo build --bin ottla` or set OTTLA_BIN", path.display());
-    path
+    let path = std::env::var_os("CARGO_BIN_EXE_ottla");
+    path.expect("run this test with cargo, or set OTTLA_BIN").into()
 }
 
 /// Parses the Kafka, metrics and console addresses from the ready line, which is a JSON object when the

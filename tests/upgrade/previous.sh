@@ -20,8 +20,9 @@ if [ ! -x "$binary" ]; then
   build=$(mktemp -d "$home/build.XXXXXX")
   trap 'rm -rf "$build"' EXIT
   git archive $commit | tar -x -C "$build"
-  # tests/run.sh makes Clippy part of its builds, which this one does not need.
-  (cd "$build" && env -u RUSTC_WORKSPACE_WRAPPER CARGO_INCREMENTAL=0 CARGO_PROFILE_DEV_DEBUG=false cargo build --locked --bin ottla --target-dir target >&2)
+  # tests/run.sh makes Clippy part of its builds, which this one does not need. A newer compiler's lints must not fail it either.
+  (cd "$build" && env -u RUSTC_WORKSPACE_WRAPPER CARGO_INCREMENTAL=0 CARGO_PROFILE_DEV_DEBUG=false \
+    cargo build --locked --bin ottla --target-dir target --config 'target."cfg(all())".rustflags=["--cap-lints=allow"]' >&2)
   mkdir -p "${binary%/*}"
   mv "$build/target/debug/ottla" "$binary"
 fi

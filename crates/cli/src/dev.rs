@@ -301,8 +301,8 @@ impl Cluster {
                 process.pid()
             ));
         }
-        let registry = self.registry_urls().map(|urls| format!("  registry   {urls}\n")).unwrap_or_default();
-        let console = self.console_url().map(|url| format!("  console    {url}\n")).unwrap_or_default();
+        let registry = self.registry_urls().map_or_default(|urls| format!("  registry   {urls}\n"));
+        let console = self.console_url().map_or_default(|url| format!("  console    {url}\n"));
         text.push_str(&format!(
             "  bootstrap  {bootstrap}\n{console}{registry}  ready in {took_ms} ms\n\nCtrl-C stops all nodes and keeps the data. \
              Type: stop N, kill N, start N\n\nTry:  ottla topic create orders --brokers {bootstrap}\n\n"

@@ -180,13 +180,14 @@ pub(super) fn run(args: HealthArgs) -> ExitCode {
             }
         }
     });
+    // The exit code is the verdict, even if nobody reads the output.
     match checked {
         Ok(message) => {
-            answer(&format!("{}\n", redact_urls(&message)));
+            let _ = answer(&format!("{}\n", redact_urls(&message)));
             ExitCode::SUCCESS
         }
         Err(message) => {
-            answer(&format!("not {}: {}\n", check.result(), redact_urls(&message)));
+            let _ = answer(&format!("not {}: {}\n", check.result(), redact_urls(&message)));
             ExitCode::from(EXIT_FAILED)
         }
     }

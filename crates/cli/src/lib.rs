@@ -282,7 +282,6 @@ impl ConfigArgs {
 }
 
 /// Runs the command given on the command line. `commit` is the source revision that `ottla version` prints.
-#[must_use]
 pub fn main(commit: &str) -> ExitCode {
     let code = run(commit);
     logging::log_repeats(true);

@@ -33,7 +33,7 @@ pub(crate) fn with_grouped_commands(command: Command) -> Command {
         let named = names.iter().filter_map(|name| visible.iter().find(|it| it.get_name() == *name));
         let _ = writeln!(list, "{heading}:");
         for it in named.chain(visible.iter().filter(|it| names.is_empty() && !is_named(it))) {
-            let about = it.get_about().map(ToString::to_string).unwrap_or_default();
+            let about = it.get_about().map_or_default(ToString::to_string);
             let aliases = it
                 .get_visible_aliases()
                 .map(|alias| format!(" [alias: {alias}]"))

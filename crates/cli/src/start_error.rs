@@ -49,7 +49,7 @@ fn http_remedy(error: &HttpBindError) -> Option<String> {
     let key = error.key;
     let port = error.address.rsplit_once(':').and_then(|(_, port)| port.parse::<u16>().ok())?;
     let holder = (error.source.kind() == ErrorKind::AddrInUse).then(|| port_holder::find(port)).flatten();
-    let who = holder.map(|holder| format!("{holder} is already listening there: ")).unwrap_or_default();
+    let who = holder.map_or_default(|holder| format!("{holder} is already listening there: "));
     Some(format!(
         "{who}--override {key}=localhost:0 picks a free port, --override {key}=none disables the listener"
     ))

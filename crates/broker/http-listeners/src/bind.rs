@@ -53,8 +53,7 @@ pub async fn listen(
     match open(&host, port).await {
         Ok(opened) => Ok(Some(opened)),
         Err(source) if is_optional => {
-            let holder =
-                port_holder::find(port).map(|holder| format!(" (in use by {holder})")).unwrap_or_default();
+            let holder = port_holder::find(port).map_or_default(|holder| format!(" (in use by {holder})"));
             tracing::warn!(
                 "{served} disabled: cannot listen on {address}{holder}: {source}; use --override {key}=localhost:0 \
                  for a free port, or --override {key}=none to turn it off"

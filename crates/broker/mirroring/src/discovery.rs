@@ -154,7 +154,7 @@ impl Subject<'_> {
 
     fn classify_new(&self, topic: &Topic, link: Option<&Link>, found: &mut Discovery) {
         let mut origins =
-            link.filter(|link| link.is_copy()).map(|link| link.state.origins.clone()).unwrap_or_default();
+            link.filter(|link| link.is_copy()).map_or_default(|link| link.state.origins.clone());
         // Its records come from this cluster.
         if origins.iter().any(|origin| **origin == **self.image.cluster_id()) {
             return;

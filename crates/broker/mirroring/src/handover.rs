@@ -48,7 +48,7 @@ fn topics_of<'a>(
     local: Option<&GroupSnapshot>,
 ) -> Topics<'a> {
     let all = || image.topics_of_mirror(mirror).map(|(topic, _)| &*topic.name);
-    let offsets = local.map(|group| &group.offsets[..]).unwrap_or_default();
+    let offsets = local.map_or_default(|group| &group.offsets[..]);
     match (names.len(), patterns.len()) {
         (0, 0) if !offsets.is_empty() => read_only(image, mirror, offsets.iter().map(|(topic, ..)| &**topic)),
         (0, 0) | (_, PATTERNS_MAX..) => read_only(image, mirror, all()),

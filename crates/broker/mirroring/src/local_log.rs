@@ -72,7 +72,7 @@ pub(crate) fn failed(error: &dyn std::fmt::Display) -> String {
 }
 
 pub(crate) fn config(node: &node::Node, led: &Led) -> Arc<LogConfig> {
-    node.replicas.topic_by_id(led.partition.topic_id()).map(|topic| topic.config()).unwrap_or_default()
+    node.replicas.topic_by_id(led.partition.topic_id()).map_or_default(|topic| topic.config())
 }
 
 pub(crate) fn headers(batches: &[u8]) -> impl Iterator<Item = BatchHeader> {

@@ -93,8 +93,7 @@ impl Screening<'_> {
             if !tenant.prefix.is_empty()
                 && (has_topic(&tenant.prefix) || has_topic(&tenant.dead_letter_prefix()))
             {
-                let owners =
-                    here.map(|it| it.without_revoked_owners(image.acls()).owners).unwrap_or_default();
+                let owners = here.map_or_default(|it| it.without_revoked_owners(image.acls()).owners);
                 if !tenant.owners.is_subset(&owners) {
                     omissions.add(Omission::TenantOwners, tenant.name.clone());
                 }

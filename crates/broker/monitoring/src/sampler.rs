@@ -122,7 +122,7 @@ impl Sample {
 
     fn since(&self, earlier: &Self) -> Interval {
         let topics = self.topics.iter().map(|(id, sample)| {
-            let before = earlier.topics.get(id).map(|before| before.traffic).unwrap_or_default();
+            let before = earlier.topics.get(id).map_or_default(|before| before.traffic);
             let added = |counter: fn(&Traffic) -> u64| {
                 counter(&sample.traffic).saturating_sub(counter(&before)) as f32
             };

@@ -62,7 +62,7 @@ fn addresses(host: &str) -> Vec<IpAddr> {
         return vec![ip.to_canonical()];
     }
     let found = run_blocking(|| (host, 0).to_socket_addrs());
-    found.map(|found| found.map(|address| address.ip().to_canonical()).collect()).unwrap_or_default()
+    found.map_or_default(|found| found.map(|address| address.ip().to_canonical()).collect())
 }
 
 /// Resolves a host name and caches the result, so that publishing an image does not wait for DNS every time.

@@ -23,10 +23,7 @@ pub(crate) fn hold(config: &Config, image: &MetadataImage, topic: &str) -> Optio
     let settings = settings(config, image, topic)?;
     let topic_id = image.topic(topic)?.id.to_string();
     let state = image.table(&settings.name).filter(|state| state.topic_id == topic_id);
-    Some(Arc::new(Hold {
-        offsets: state.map(|state| state.offsets).unwrap_or_default(),
-        ms: settings.hold_ms,
-    }))
+    Some(Arc::new(Hold { offsets: state.map_or_default(|state| state.offsets), ms: settings.hold_ms }))
 }
 
 /// Checks the settings with which a topic is created, or to which they are changed.

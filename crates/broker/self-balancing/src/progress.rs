@@ -157,7 +157,7 @@ fn describe_move(
     terms: MoveTerms,
 ) -> Move {
     Move {
-        topic: image.topic_by_id(topic_id).map(|topic| (&*topic.name).into()).unwrap_or_default(),
+        topic: image.topic_by_id(topic_id).map_or_default(|topic| (&*topic.name).into()),
         partition,
         from: from.iter().map(|id| id.0).collect(),
         to: to.iter().map(|id| id.0).collect(),

@@ -151,15 +151,14 @@ fn options(
             listener.and_then(|listener| bound_listeners.iter().find(|bound| *bound.name == *listener.name));
         found.or(bound_listeners.first())
     };
-    let advertised_by = |bound: Option<&BoundListener>| {
-        bound.map(|bound| (bound.host.to_string(), bound.port)).unwrap_or_default()
-    };
+    let advertised_by =
+        |bound: Option<&BoundListener>| bound.map_or_default(|bound| (bound.host.to_string(), bound.port));
     let bound_listener = find(way_in.as_ref());
     let has_tls = way_in.as_ref().is_some_and(|listener| listener.protocol.has_tls());
     let advertised = advertised_by(bound_listener);
     let for_clients = advertised_by(find(config.console_client_listener().as_ref()));
     let (mut security, mechanisms) =
-        way_in.map(|listener| run_blocking(|| entrance(config, &listener))).unwrap_or_default();
+        way_in.map_or_default(|listener| run_blocking(|| entrance(config, &listener)));
     let sign_on = run_blocking(|| sign_on(config))
         .inspect_err(|reason| security.refusal = Some(reason.as_str().into()))
         .unwrap_or_default();

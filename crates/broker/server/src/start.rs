@@ -228,7 +228,7 @@ fn ready_info(
         metrics: http.map(HttpServer::metrics_url),
         console: console.map(ConsoleListener::url),
         endpoints: BTreeMap::new(),
-        data_dir: components.log_manager.dirs().first().map(|dir| dir.path().to_owned()).unwrap_or_default(),
+        data_dir: components.log_manager.dirs().first().map_or_default(|dir| dir.path().to_owned()),
         cluster_id: components.log_manager.cluster_id().to_owned(),
         node_id: components.config.node_id(),
         is_broker: components.config.has_role(BROKER),

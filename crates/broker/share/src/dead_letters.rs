@@ -100,7 +100,7 @@ impl DeadLetters {
                 }
                 queue => queue.err(),
             };
-            let counters = state.map(|state| state.status()).unwrap_or_default();
+            let counters = state.map_or_default(|state| state.status());
             DeadLetterStatus { group_id: Arc::clone(&group.name), problem, ..counters }
         });
         statuses.collect()

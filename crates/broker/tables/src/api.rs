@@ -158,7 +158,7 @@ impl Tables {
             Action::Resume { from } => {
                 let description = format!(
                     "resume table {name}{}",
-                    from.as_ref().map(|from| format!(" from {from:.20}")).unwrap_or_default()
+                    from.as_ref().map_or_default(|from| format!(" from {from:.20}"))
                 );
                 let offset = node.image().offset().0;
                 let resume = |state| resumed(state, entry.is_waiting, from.as_deref(), offset);

@@ -91,13 +91,8 @@ impl Host {
                 return Err(format!("the table's files are on the disk of broker {broker}"));
             }
             Some(_) => {
-                let dir = self
-                    .node
-                    .config
-                    .log_dirs()
-                    .first()
-                    .map(|dir| dir.join(LOCAL_TABLES_DIR))
-                    .unwrap_or_default();
+                let dir =
+                    self.node.config.log_dirs().first().map_or_default(|dir| dir.join(LOCAL_TABLES_DIR));
                 let open = move || {
                     let created = std::fs::create_dir_all(&dir)
                         .and_then(|()| std::fs::File::open(dir.join(".."))?.sync_all());

@@ -133,7 +133,7 @@ impl Tables {
             .cloned()
             .unwrap_or_else(|| Err("it opens with the first table".to_owned()));
         let s3 = Box::pin(self.host.store(None)).await.ok().and_then(|store| store.s3().cloned());
-        let (s3_endpoint, s3_region) = s3.map(|s3| (s3.endpoint, s3.region)).unwrap_or_default();
+        let (s3_endpoint, s3_region) = s3.map_or_default(|s3| (s3.endpoint, s3.region));
         Access {
             error: url.clone().err(),
             url: url.ok(),

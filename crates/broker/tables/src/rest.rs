@@ -218,7 +218,7 @@ impl RestCatalog {
         Ok(format!(
             "{}/v1/{}namespaces",
             self.uri,
-            prefix.map(|prefix| format!("{}/", prefix.trim_matches('/'))).unwrap_or_default()
+            prefix.map_or_default(|prefix| format!("{}/", prefix.trim_matches('/')))
         ))
     }
 
@@ -274,13 +274,13 @@ impl RestCatalog {
     }
 
     async fn send(&self, request: HttpRequest) -> Result<Response, String> {
-        let host = request.uri().authority().map(ToString::to_string).unwrap_or_default();
+        let host = request.uri().authority().map_or_default(ToString::to_string);
         let failed = |error: object_store::client::HttpError| {
             let causes =
                 std::iter::successors(Some(&error as &dyn std::error::Error), |error| error.source());
             format!(
                 "failed to reach the catalog at {host}: {}",
-                causes.last().map(ToString::to_string).unwrap_or_default()
+                causes.last().map_or_default(ToString::to_string)
             )
         };
         let response = self.client.execute(request).await.map_err(failed)?;

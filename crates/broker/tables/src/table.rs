@@ -96,7 +96,7 @@ impl Round<'_> {
                 table.manifests = known.manifests;
             }
             (Some(snapshot), known) => {
-                let known = known.map(|known| known.manifests).unwrap_or_default();
+                let known = known.map_or_default(|known| known.manifests);
                 let known: HashMap<&str, &Arc<Manifest>> =
                     known.iter().map(|manifest| (&*manifest.url, manifest)).collect();
                 let mut unknown = Vec::new();

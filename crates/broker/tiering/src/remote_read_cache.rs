@@ -260,7 +260,7 @@ impl Tiering {
         remote_request: RemoteReadRequest,
         Reservation { max_bytes, read_ahead_among }: Reservation,
     ) -> Result<ReadResult, RemoteError> {
-        let epochs = partition.local_start().map(|(_, epochs)| epochs).unwrap_or_default();
+        let epochs = partition.local_start().map_or_default(|(_, epochs)| epochs);
         let log = self.remote_state.log(key_of(partition), &epochs);
         let request = ReadRequest {
             from: remote_request.offset,

@@ -37,7 +37,7 @@ impl Tiering {
         timestamp: i64,
         start: Offset,
     ) -> Result<Option<TimestampOffset>, RemoteError> {
-        let epochs = partition.local_start().map(|(_, epochs)| epochs).unwrap_or_default();
+        let epochs = partition.local_start().map_or_default(|(_, epochs)| epochs);
         let log = self.remote_state.log(key_of(partition), &epochs);
         if log.holding(start).is_none() {
             // An answer from the local log alone would make the reader skip earlier records.

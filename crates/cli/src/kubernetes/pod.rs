@@ -74,7 +74,7 @@ pub(super) fn label_of(node: &Value, label: &str) -> Result<String, String> {
 
 /// Returns the node's address of the first type that it has.
 pub(super) fn address_of(node: &Value, types: &[String]) -> Result<String, String> {
-    let addresses = node["status"]["addresses"].as_array().map(Vec::as_slice).unwrap_or_default();
+    let addresses = node["status"]["addresses"].as_array().map_or_default(Vec::as_slice);
     let of_type = |kind: &String| addresses.iter().find(|address| address["type"] == kind.as_str());
     let found = types.iter().find_map(|kind| text(&of_type(kind)?["address"]));
     found.ok_or_else(|| format!("the pod's Kubernetes node has no address of type {}", types.join(" or ")))

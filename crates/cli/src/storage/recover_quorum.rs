@@ -55,7 +55,7 @@ pub(super) fn recover(config: &Config, options: RecoverOptions) -> Result<Vec<St
     if options.dry_run {
         return Ok(plan(&recovery));
     }
-    answer(&format!("{}\n\n", plan(&recovery).join("\n")));
+    let _ = answer(&format!("{}\n\n", plan(&recovery).join("\n")));
     if !options.yes {
         confirm()?;
     }

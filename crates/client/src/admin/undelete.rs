@@ -40,7 +40,7 @@ async fn await_leaders(cluster: &Cluster, name: &str) -> Result<Vec<i32>, Client
     let mut leaderless = Vec::new();
     for _ in 0..LEADER_POLLS_MAX {
         let metadata = cluster.metadata(Topics::Named(&[name])).await?;
-        let partitions = metadata.topics.first().map(|topic| &topic.partitions[..]).unwrap_or_default();
+        let partitions = metadata.topics.first().map_or_default(|topic| &topic.partitions[..]);
         let is_leaderless = |partition: &&Partition| partition.leader.is_none();
         leaderless = partitions.iter().filter(is_leaderless).map(|partition| partition.index).collect();
         if leaderless.is_empty() && !partitions.is_empty() {

@@ -133,7 +133,7 @@ impl RangeReader {
     pub fn set_range(&mut self, topic: &str, partition: i32, range: Range<i64>) {
         let known = self.cursors.remove(&(Arc::from(topic), partition));
         let known = known.filter(|cursor| cursor.range.as_ref().is_some_and(|it| it.start == range.start));
-        let epochs = known.map(|cursor| cursor.epochs).unwrap_or_default();
+        let epochs = known.map_or_default(|cursor| cursor.epochs);
         self.resume(topic, partition, [Seek::Exact(range.start), Seek::Exact(range.end)], epochs);
     }
 

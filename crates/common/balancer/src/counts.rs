@@ -62,7 +62,7 @@ impl ReplicaCounts {
     }
 
     pub(crate) fn of(&self, id: BrokerId) -> BrokerCounts {
-        self.0.get(&id).map(|it| BrokerCounts::clone(it)).unwrap_or_default()
+        self.0.get(&id).map_or_default(|it| BrokerCounts::clone(it))
     }
 
     /// Returns the most partitions that one broker leads while at most one other is down.

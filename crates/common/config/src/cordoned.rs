@@ -16,7 +16,7 @@ impl CordonedLogDirs {
     #[must_use]
     pub fn of(config: &Config, dynamic: &DynamicBrokerConfigs) -> Self {
         let value = keys::broker_key(keys::CORDONED_LOG_DIRS).map(|key| broker_value(config, dynamic, key));
-        Self(value.map(|value| parse_list(&value.to_string())).unwrap_or_default())
+        Self(value.map_or_default(|value| parse_list(&value.to_string())))
     }
 
     #[must_use]

@@ -88,7 +88,7 @@ impl Config {
         let is_advertised = |listener: &Listener| advertised.iter().any(|other| other.name == listener.name);
         let listeners: Vec<Listener> = self.broker_listeners().into_iter().filter(is_advertised).collect();
         let fitting = listeners.iter().find(|listener| listener.protocol.name() == protocol);
-        fitting.or(listeners.first()).map(|listener| listener.name.clone()).unwrap_or_default()
+        fitting.or(listeners.first()).map_or_default(|listener| listener.name.clone())
     }
 
     /// Returns the host and port of `ottla.metrics.listener`, or `None` if it is disabled.

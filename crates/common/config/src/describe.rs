@@ -180,7 +180,7 @@ fn undeclared_entry(name: &str, layers: &[(ConfigSource, Option<&str>)]) -> Desc
     let is_sensitive = key.is_none_or(ConfigKey::is_sensitive);
     let synonym = |(source, value): &(ConfigSource, Option<&str>)| {
         let value = redact_urls((*value)?);
-        Some(Synonym { name: name.to_owned(), value: Some(value).filter(|_| !is_sensitive), source: *source })
+        Some(Synonym { name: name.to_owned(), value: (!is_sensitive).then_some(value), source: *source })
     };
     let synonyms: Vec<Synonym> = layers.iter().filter_map(synonym).collect();
     DescribedConfig {

@@ -57,7 +57,7 @@ pub(super) fn check(config: &Config, is_container: bool) -> Vec<Problem> {
     }
     // A rule in `rules.rs` covers the global principal builder.
     for key in CLASS_KEYS.into_iter().filter(|key| *key != keys::PRINCIPAL_BUILDER_CLASS.name()) {
-        let class = config.static_value(key).map(ToString::to_string).unwrap_or_default();
+        let class = config.static_value(key).map_or_default(ToString::to_string);
         problems.extend(check_class(key, &class, config.origin(key)));
     }
     if config.listeners().iter().any(|listener| listener.protocol.has_tls()) {

@@ -47,7 +47,7 @@ impl JavaProperties {
         let get = |name: &str| environment.iter().find(|(known, _)| known == name).map(|(_, value)| value);
         let mut values = BTreeMap::new();
         for variable in variables {
-            for option in get(variable).map(|text| options(variable, text)).unwrap_or_default() {
+            for option in get(variable).map_or_default(|text| options(variable, text)) {
                 let Some(property) = option.strip_prefix("-D") else { continue };
                 let (name, value) = property.split_once('=').unwrap_or((property, ""));
                 values.insert(name.to_owned(), (value.to_owned(), variable));

@@ -66,7 +66,7 @@ impl TokenConfig {
         let module = module.as_ref();
         module.map(options::no_validator_options).transpose()?;
         let is_https = matches!(&jwks, JwksLocation::Url(url) if url.starts_with("https:"));
-        let ignored_options = module.map(|module| options::ignored(module, is_https)).unwrap_or_default();
+        let ignored_options = module.map_or_default(|module| options::ignored(module, is_https));
         let mut tls = provider_tls(module)?;
         tls.truststore = tls.truststore.or_else(|| jvm_truststore(own.config()));
         Ok(Self { jwks, schedule, tls, rules: rules(own)?, ignored_options })

@@ -189,7 +189,7 @@ impl Provider {
                 problems.push(Problem::general(format!("{}: {what}", named.origin)));
                 continue;
             };
-            let paths = parameter("param.allowed.paths").map(|it| parse_list(&it.value)).unwrap_or_default();
+            let paths = parameter("param.allowed.paths").map_or_default(|it| parse_list(&it.value));
             let allowed_paths = paths.into_iter().map(PathBuf::from).collect();
             providers.push(Self { name, kind, allowed_names, allowed_paths });
         }

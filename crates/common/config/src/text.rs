@@ -54,11 +54,11 @@ pub(super) fn decode(bytes: &[u8], fallback: Fallback) -> Result<String, &'stati
 }
 
 fn utf_16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Result<String, &'static str> {
-    let pairs = bytes.chunks_exact(2);
-    if !pairs.remainder().is_empty() {
+    let (pairs, rest) = bytes.as_chunks();
+    if !rest.is_empty() {
         return Err("has a UTF-16 byte order mark but ends in the middle of a character");
     }
-    let units: Vec<u16> = pairs.map(|pair| unit([pair[0], pair[1]])).collect();
+    let units: Vec<u16> = pairs.iter().copied().map(unit).collect();
     String::from_utf16(&units).map_err(|_| "has a UTF-16 byte order mark but is not valid UTF-16")
 }
 

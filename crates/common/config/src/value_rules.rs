@@ -116,7 +116,7 @@ impl Check<'_> {
             let unreadable = |why: String| format!("Error parsing configuration property '{key}': {why}");
             let violation_text = match item.rsplit_once(':') {
                 // The message of the exception that Java throws here.
-                None => unreadable(format!("begin 0, end -1, length {}", item.len())),
+                None => unreadable(format!("Range [0, -1) out of bounds for length {}", item.len())),
                 Some((_, count)) if count.trim().parse::<i32>().is_err() => {
                     unreadable(format!("For input string: \"{count}\""))
                 }

@@ -122,7 +122,7 @@ fn remember(levels: BTreeMap<String, &'static str>, reload: Box<dyn Fn(EnvFilter
 /// Returns every logger with its level, using Kafka's names. Directives from `OTTLA_LOG` are not reflected.
 #[must_use]
 pub fn log_levels() -> BTreeMap<String, &'static str> {
-    let set = LOGGERS.get().map(|loggers| loggers.levels.lock().clone()).unwrap_or_default();
+    let set = LOGGERS.get().map_or_default(|loggers| loggers.levels.lock().clone());
     let root = set.get(ROOT).copied().unwrap_or(DEFAULT_LEVEL);
     let mut all: BTreeMap<String, &'static str> =
         CRATES.iter().chain([&ROOT]).map(|name| ((*name).to_owned(), root)).collect();

@@ -73,7 +73,7 @@ impl Schema {
     /// Returns why validation will skip some patterns, and the size that all will have once they are compiled.
     #[must_use]
     pub fn survey_patterns(&self) -> (Vec<String>, usize) {
-        self.patterns().map(json_schema::Patterns::survey).unwrap_or_default()
+        self.patterns().map_or_default(json_schema::Patterns::survey)
     }
 
     fn patterns(&self) -> Option<&json_schema::Patterns> {

@@ -213,7 +213,7 @@ impl LogSurvey {
 
     /// Describes the logs of all replicas, as of the last [`Self::choose`] for this partition.
     pub(crate) fn replica_logs(&self, id: (Uuid, i32), partition: &PartitionImage) -> Vec<ReplicaLog> {
-        let candidates = self.partitions.get(&id).map(|it| it.candidates.as_slice()).unwrap_or_default();
+        let candidates = self.partitions.get(&id).map_or_default(|it| it.candidates.as_slice());
         let log = |id: &BrokerId| {
             let position = candidates.iter().find(|it| it.broker.0 == *id).and_then(|it| it.position);
             let (last_epoch, end_offset) = position.unwrap_or((-1, -1));

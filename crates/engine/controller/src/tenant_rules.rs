@@ -79,7 +79,7 @@ impl<'a> TenantRules<'a> {
     /// Returns the settings that a new topic gets unless it has its own.
     #[must_use]
     pub fn defaults(&self, topic: &str) -> Vec<(&'a str, &'a str)> {
-        self.policy(topic).map(|policy| policy.defaults()).unwrap_or_default()
+        self.policy(topic).map_or_default(|policy| policy.defaults())
     }
 
     /// Checks a new topic, and counts its partitions.

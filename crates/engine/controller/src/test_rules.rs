@@ -25,7 +25,7 @@ impl ConfigRules for TestRules {
         Ok(())
     }
     fn topic_defaults(&self, _: &MetadataImage, broker: Option<&BrokerImage>) -> ConfigImage {
-        broker.map(|broker| broker.topic_defaults.clone()).unwrap_or_default()
+        broker.map_or_default(|broker| broker.topic_defaults.clone())
     }
     fn topic_value(&self, defaults: &ConfigImage, overrides: &ConfigImage, name: &str) -> Option<String> {
         (name != "bad").then(|| {

@@ -80,10 +80,10 @@ impl RemoteError {
             {
                 Self::Refused { action, object, reason }
             }
-            // For a write, 404 means that the multipart upload was aborted.
-            (NotFound { .. }, _) if action != "write" => Self::Missing { object },
+            // For a write, 404 means that the multipart upload was aborted. A list without objects is empty, so its 404 proves nothing.
+            (NotFound { .. }, _) if !matches!(action, "write" | "list") => Self::Missing { object },
             (_, Some(400)) if is_transient => Self::Unavailable { action, object, reason },
-            // The library reports these statuses as `Generic`, and every status of a list request too.
+            // The library reports these statuses as `Generic`.
             (PermissionDenied { .. } | Unauthenticated { .. } | InvalidPath { .. }, _)
             | (_, Some(300..=403 | 405 | 411 | 413 | 501)) => Self::Refused { action, object, reason },
             (_, Some(416)) => {

@@ -63,7 +63,7 @@ impl FileStore {
         let (root, s3) = match address {
             Address::Bucket(bucket) => {
                 let access = S3Access { endpoint: bucket.endpoint.clone(), region: bucket.region.clone() };
-                let access = Some(access).filter(|_| bucket.cloud == Cloud::S3);
+                let access = (bucket.cloud == Cloud::S3).then_some(access);
                 (Address::Bucket(BucketAddress { prefix: Path::default(), ..bucket }), access)
             }
             folder @ Address::Folder(_) => (folder, None),

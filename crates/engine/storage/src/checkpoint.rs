@@ -91,7 +91,7 @@ pub(crate) fn unless_malformed<T>(
 /// # Errors
 /// The file cannot be read, or a line is not in Kafka's format. The error names the file and the line.
 pub fn load_offsets(fs: &dyn Fs, path: &Path) -> Result<Offsets, TextFileError> {
-    Ok(load_checkpoint(fs, path)?.map(|(offsets, _)| offsets).unwrap_or_default())
+    Ok(load_checkpoint(fs, path)?.map_or_default(|(offsets, _)| offsets))
 }
 
 /// Like [`load_offsets`], but also returns whether the file has a checksum. Returns `None` if it is missing or empty.

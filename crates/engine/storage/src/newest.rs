@@ -64,7 +64,7 @@ impl NewestBatches {
     fn new(len: usize, budget: &Budget) -> Option<Arc<Self>> {
         let capacity = Some(len).filter(|len| *len <= BYTES_MAX)?.next_power_of_two();
         let reserve = |used| Some(used + capacity).filter(|used| *used <= BUDGET_BYTES);
-        budget.0.fetch_update(Ordering::Relaxed, Ordering::Relaxed, reserve).ok()?;
+        budget.0.try_update(Ordering::Relaxed, Ordering::Relaxed, reserve).ok()?;
         Some(Arc::new(Self { position: 0, bytes: Vec::with_capacity(capacity), budget: budget.clone() }))
     }
 

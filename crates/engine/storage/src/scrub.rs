@@ -349,7 +349,7 @@ pub fn search(log: &Log, end: Offset) -> impl FnOnce() -> Option<Damage> + use<>
 pub fn check_read(log: &ManagedLog, slice: &LogSlice, extent: &Extent) -> Result<bool, StorageError> {
     let mut sparse = SparseBatches::default();
     let found = serving::run_blocking_read(|| {
-        let epochs = log.lock().map(|log| log.epochs().clone()).unwrap_or_default();
+        let epochs = log.lock().map_or_default(|log| log.epochs().clone());
         let with_epochs = Extent { epochs, ..extent.clone() };
         let mut position = extent.positions.start;
         let mut found = verify_mapped(slice.source(), &with_epochs, &mut |header| {

@@ -36,17 +36,14 @@ impl AbortedTxn {
         let numbers =
             [self.producer_id.0, self.first_offset.0, self.last_offset.0, self.last_stable_offset.0];
         // Skip the version, which is 0.
-        for (field, number) in bytes[2..].chunks_exact_mut(8).zip(numbers) {
-            field.copy_from_slice(&number.to_be_bytes());
+        for (field, number) in bytes[2..].as_chunks_mut().0.iter_mut().zip(numbers) {
+            *field = number.to_be_bytes();
         }
         bytes
     }
 
-    fn decode(bytes: &[u8]) -> Option<Self> {
-        let mut numbers = bytes
-            .strip_prefix(&[0, 0])?
-            .chunks_exact(8)
-            .filter_map(|n| Some(i64::from_be_bytes(n.try_into().ok()?)));
+    fn decode(bytes: &[u8; ENTRY_BYTES]) -> Option<Self> {
+        let mut numbers = bytes.strip_prefix(&[0, 0])?.as_chunks().0.iter().copied().map(i64::from_be_bytes);
         Some(Self {
             producer_id: ProducerId(numbers.next()?),
             first_offset: Offset(numbers.next()?),
@@ -100,7 +97,7 @@ impl Blocks {
 }
 
 fn decode_all(bytes: &[u8]) -> Vec<AbortedTxn> {
-    bytes.chunks_exact(ENTRY_BYTES).map_while(AbortedTxn::decode).collect()
+    bytes.as_chunks().0.iter().map_while(AbortedTxn::decode).collect()
 }
 
 /// The transaction index of one segment. There is no file before the first entry.

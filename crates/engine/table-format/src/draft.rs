@@ -78,7 +78,7 @@ impl Change {
     /// Returns the flaws that the table's columns have after a change of records.
     #[must_use]
     pub fn flaws(&self, table: &TableMetadata, types: &FieldTypes) -> Vec<Flaw> {
-        self.retyping(table, types).map(|retyping| retyping.flaws).unwrap_or_default()
+        self.retyping(table, types).map_or_default(|retyping| retyping.flaws)
     }
 
     /// Returns whether the table's columns may be replaced without an operator's request.

@@ -48,7 +48,7 @@ pub(crate) fn begin() {
         if panic.payload_as_str() == Some(STAGED_PANIC) {
             return;
         }
-        let location = panic.location().map(ToString::to_string).unwrap_or_default();
+        let location = panic.location().map_or_default(ToString::to_string);
         if !location.starts_with("crates/testing") {
             let backtrace = Backtrace::force_capture().to_string();
             let frames = backtrace
@@ -150,7 +150,7 @@ fn place() -> String {
     let describe = |process: virtual_os::Process| {
         format!("{:8.3} {:6}", virtual_os::elapsed().as_secs_f64(), process.machine().name())
     };
-    virtual_os::current_process().map(describe).unwrap_or_default()
+    virtual_os::current_process().map_or_default(describe)
 }
 
 struct Recorder;

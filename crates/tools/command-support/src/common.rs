@@ -147,7 +147,8 @@ impl Common {
                 break report_result(done);
             };
             clear_screen(output);
-            report_result(done);
+            // A watch continues after a failure.
+            let _ = report_result(done);
             std::thread::sleep(pause.max(WATCH_PAUSE_MIN));
         };
         // Do not wait for tasks that are still running: their results are no longer needed.

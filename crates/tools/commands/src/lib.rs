@@ -104,7 +104,6 @@ pub fn noun(name: &str) -> Option<&'static str> {
 
 /// Runs `ottla NOUN …` with the `arguments` that follow the noun. The exit code is 0 on success, 1 on failure,
 /// 2 on a usage error and 3 for an incompatible schema.
-#[must_use]
 pub fn run(noun: &'static str, arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
     let arguments: Vec<OsString> = arguments.into_iter().collect();
     match noun {

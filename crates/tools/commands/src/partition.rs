@@ -186,7 +186,7 @@ async fn list(session: &Session, args: &ListArgs) -> Result<Outcome, Failure> {
 async fn relocate(session: &Session, args: &MoveArgs) -> Result<Outcome, Failure> {
     let (name, requested) = &args.topic;
     let wanted = topic::partitions(session, name, requested.as_deref()).await?;
-    let target = Some(args.to.clone()).filter(|_| !args.cancel);
+    let target = (!args.cancel).then(|| args.to.clone());
     let mover = Mover::new(session, args.rate, args.wait).await?.resizing();
     if let Some(factor) = args.replicas.map(usize::from) {
         let wanted = wanted.into_iter().map(|(_, index)| index).collect();

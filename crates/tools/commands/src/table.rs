@@ -182,8 +182,7 @@ async fn catch_up(session: &Session, table: &str, wait: Duration) -> Result<(Tab
                 .error
                 .as_ref()
                 .filter(|_| report.state != "disabled")
-                .map(|error| format!(": {error}"))
-                .unwrap_or_default();
+                .map_or_default(|error| format!(": {error}"));
             return Err(Failure::new(
                 "OPERATION_NOT_ATTEMPTED",
                 format!("table {table} is {}{cause}", report.state),
@@ -209,7 +208,7 @@ async fn catch_up(session: &Session, table: &str, wait: Duration) -> Result<(Tab
 }
 
 fn timed_out(report: &TableReport, what: &str) -> Failure {
-    let cause = report.error.as_ref().map(|error| format!(": {error}")).unwrap_or_default();
+    let cause = report.error.as_ref().map_or_default(|error| format!(": {error}"));
     Failure::new("REQUEST_TIMED_OUT", format!("table {} has not {what} yet{cause}", report.name))
         .with_hint("the brokers continue; see `ottla table list`")
 }

@@ -204,7 +204,7 @@ async fn expire(session: &Session, args: &ChangeArgs) -> Result<Outcome, Failure
 
 fn token_outcome(verb: &str, token: &str, ends: Option<i64>) -> Outcome {
     let mut outcome = Outcome::default();
-    let until = ends.map(|ends| format!(" until {}", iso(ends))).unwrap_or_default();
+    let until = ends.map_or_default(|ends| format!(" until {}", iso(ends)));
     outcome.done(&format!("{token} {verb}{until}"), json!({ "token": token, "expires": ends.map(iso) }));
     outcome
 }

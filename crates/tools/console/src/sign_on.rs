@@ -166,8 +166,7 @@ fn page(status: StatusCode, message: &str, next: Option<&str>) -> Response {
         text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;").replace('"', "&quot;")
     };
     let refresh = next
-        .map(|path| format!(r#"<meta http-equiv="refresh" content="0; url={}">"#, escape(path)))
-        .unwrap_or_default();
+        .map_or_default(|path| format!(r#"<meta http-equiv="refresh" content="0; url={}">"#, escape(path)));
     let mut response = Response::new(Body::from(format!(
         r#"<!doctype html><html lang="en"><meta charset="utf-8">{refresh}<title>Ottla</title><p>{}</p><p><a href="{}">Continue to the console</a></p></html>"#,
         escape(message),

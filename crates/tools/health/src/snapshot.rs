@@ -135,7 +135,7 @@ impl Snapshot {
             _ => snapshot.quorum = Quorum::Leaderless,
         }
         match report {
-            Ok(report) => snapshot.modes = report.map(|report| report.nodes).unwrap_or_default(),
+            Ok(report) => snapshot.modes = report.map_or_default(|report| report.nodes),
             Err(error) => snapshot.skip("maintenance and decommissions", &error),
         }
         snapshot.adding = adding;

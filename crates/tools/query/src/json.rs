@@ -15,7 +15,7 @@ pub(crate) fn checked(text: &str) -> Option<&str> {
 /// Calls `see` with the name and the JSON text of each field, in one pass. Returns false if the text is not a
 /// valid object, in which case some fields may have been seen.
 pub(crate) fn for_each_field<'a>(text: &'a str, mut see: impl FnMut(&str, &'a str)) -> bool {
-    Scanner { text, at: 0 }.members([b'{', b'}'], |scanner| {
+    Scanner { text, at: 0 }.members(*b"{}", |scanner| {
         let name = scanner.key()?;
         scanner.value().map(|json| see(&unescape(name), json))
     })
@@ -23,7 +23,7 @@ pub(crate) fn for_each_field<'a>(text: &'a str, mut see: impl FnMut(&str, &'a st
 
 /// Calls `see` with the JSON text of each item of an array. Returns false if the text is not a valid array.
 pub(crate) fn for_each_item<'a>(text: &'a str, mut see: impl FnMut(&'a str)) -> bool {
-    Scanner { text, at: 0 }.members([b'[', b']'], |scanner| scanner.value().map(&mut see))
+    Scanner { text, at: 0 }.members(*b"[]", |scanner| scanner.value().map(&mut see))
 }
 
 /// Appends valid JSON text without the white space between its tokens. NaN and infinities become strings.

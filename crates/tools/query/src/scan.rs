@@ -129,7 +129,7 @@ impl Scan {
         // The reader reports a cluster that cannot be reached.
         let metadata = timeout(DISCOVERY_TIMEOUT, self.cluster.metadata(client::Topics::Named(&names))).await;
         let topic = metadata.ok().and_then(|metadata| metadata.ok()?.topics.pop());
-        let partitions = topic.map(|topic| topic.partitions).unwrap_or_default();
+        let partitions = topic.map_or_default(|topic| topic.partitions);
         for new in partitions.iter().skip(known).filter(|it| self.options.bounds.has_partition(it.index)) {
             self.reader.add(&self.topic, new.index, Seek::START, None);
         }

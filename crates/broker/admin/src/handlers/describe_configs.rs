@@ -48,8 +48,7 @@ pub(super) fn handle(context: &RequestContext, request: DescribeConfigsRequest) 
         let named = entries.iter().filter_map(|(_, entry)| requested_keys(entry)).flatten();
         let named: HashSet<&str> = named.map(|name| &**name).collect();
         let rows = budget.check().and_then(|()| describer.rows(resource));
-        let unset =
-            rows.as_ref().map(|rows| describer.unset_rows(resource, &named, rows)).unwrap_or_default();
+        let unset = rows.as_ref().map_or_default(|rows| describer.unset_rows(resource, &named, rows));
         for (index, entry) in entries {
             let unset = if requested_keys(entry).is_some() { &unset[..] } else { &[] };
             let rows = rows.as_ref().map_err(ApiError::clone).map(|rows| rows.iter().chain(unset));
@@ -183,7 +182,7 @@ fn result(
     DescribeConfigsResult {
         error_code: error.as_ref().map_or(0, |error| error.code.code()),
         // Without an error the message is empty rather than null, as in Apache Kafka.
-        error_message: Some(error.and_then(|error| error.message).map(Str::from).unwrap_or_default()),
+        error_message: Some(error.and_then(|error| error.message).map_or_default(Str::from)),
         resource_type: entry.resource_type,
         resource_name: entry.resource_name.clone(),
         configs,

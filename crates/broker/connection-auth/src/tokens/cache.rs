@@ -100,7 +100,7 @@ impl KeyCache {
         let mut next_on_demand = Instant::now();
         let mut backoff = schedule.backoff;
         let mut last_error: Option<Instant> = None;
-        for number in 1_u64.. {
+        for number in 1..=u64::MAX {
             self.state.send_modify(|state| state.begun = number);
             let loaded = load().await;
             let delay = match self.end_load(number, loaded, &jwks) {

@@ -168,6 +168,6 @@ pub(super) fn process(client_id: &str, client_host: &str) -> Process {
     let address = client_host.rsplit('/').next().and_then(|text| text.parse::<IpAddr>().ok());
     Process {
         client_id: truncate(client_id).to_owned(),
-        address: address.map(|it| it.to_string()).unwrap_or_default(),
+        address: address.map_or_default(|it| it.to_string()),
     }
 }

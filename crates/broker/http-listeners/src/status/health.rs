@@ -13,9 +13,9 @@ fn directory(path: &Path, shows_paths: bool) -> String {
 
 /// Returns the problems that need attention but do not stop the broker from serving.
 pub(super) fn warnings(node: Option<&Node>, shows_paths: bool) -> Vec<String> {
-    let dirs = node.map(|broker| broker.log_manager.dirs()).unwrap_or_default();
+    let dirs = node.map_or_default(|broker| broker.log_manager.dirs());
     let refusing = dirs.iter().filter(|dir| dir.refuses_records() && !dir.is_offline());
-    let panics = node.map(monitoring::panic_findings).unwrap_or_default();
+    let panics = node.map_or_default(monitoring::panic_findings);
     refusing
         .map(|dir| {
             format!("{} rejects writes: its disk is full or read-only", directory(dir.path(), shows_paths))

@@ -202,7 +202,7 @@ fn change_token(report: &mut Report<'_>, verb: &str, hmac: &[u8], error_code: i1
     let (outcome, image) = (Outcome::of(error_code), report.image);
     let tokens = report.context.node.live.delegation_tokens.as_ref().filter(|_| outcome.may_have_effect());
     let Some(id) = tokens.and_then(|tokens| tokens.find(image, hmac)) else { return };
-    let owner = image.delegation_token(&id).map(|token| token.owner.to_string()).unwrap_or_default();
+    let owner = image.delegation_token(&id).map_or_default(|token| token.owner.to_string());
     let mut description = format!("{verb} delegation token: owner={}", Text(&owner));
     if report.has_response && outcome == Outcome::Applied {
         description += &format!(", expiry={}", calendar::to_rfc3339(Millis(expiry_ms)));

@@ -107,7 +107,7 @@ pub(super) async fn open(
         TokioContext::new(Controller::start(options, Arc::clone(&publisher) as _), control.clone()).await?
     } else {
         let observer = Controller::observer(options, Arc::clone(&publisher) as _);
-        let controllers = found.map(|found| found.controllers).unwrap_or_default();
+        let controllers = found.map_or_default(|found| found.controllers);
         let _control = control.enter();
         follow_metadata(&live, &log_manager, &observer, controllers, shutdown.clone(), tracker);
         observer
@@ -144,7 +144,7 @@ fn follow_metadata(
     shutdown: CancellationToken,
     tracker: &TaskTracker,
 ) {
-    let directory_id = log_manager.dirs().first().map(|dir| dir.id()).unwrap_or_default();
+    let directory_id = log_manager.dirs().first().map_or_default(|dir| dir.id());
     let peers = live.peers.clone();
     let fetcher = MetadataFetcher::new(&live.config, directory_id, Arc::clone(observer), peers, controllers);
     Task::critical("metadata-fetcher")

@@ -86,7 +86,7 @@ fn answered(
     outcomes: &Outcomes<()>,
     otherwise: &dyn Fn() -> Result<(), ApiError>,
 ) -> AlterShareGroupOffsetsResponseTopic {
-    let topic_id = image.topic(&topic.topic_name).map(|known| known.id).unwrap_or_default();
+    let topic_id = image.topic(&topic.topic_name).map_or_default(|known| known.id);
     let partitions = topic.partitions.iter().map(|partition| {
         let outcome = outcomes.get(&(topic_id, partition.partition_index)).cloned().unwrap_or_else(otherwise);
         let (error_code, error_message) = match outcome {

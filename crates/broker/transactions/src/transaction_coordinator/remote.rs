@@ -198,7 +198,7 @@ fn marker_codes(
     result: Option<WritableTxnMarkerResult>,
 ) -> Codes {
     let result = result.filter(|result| result.producer_id == end.producer.0.0);
-    let topics = result.map(|result| result.topics).unwrap_or_default();
+    let topics = result.map_or_default(|result| result.topics);
     let code = |id: &TopicPartition| {
         let topic = topics.iter().find(|topic| *topic.name == *id.topic)?;
         let partition = topic.partitions.iter().find(|of| of.partition_index == id.partition)?;
@@ -243,7 +243,7 @@ async fn ask(client: Arc<PeerClient>, adds: bool, batch: Vec<VerifyRequest>) -> 
     let codes = |verify_request: &VerifyRequest| {
         let result =
             results.next().filter(|result| result.transactional_id == verify_request.transactional_id);
-        let topics = result.map(|result| result.topic_results).unwrap_or_default();
+        let topics = result.map_or_default(|result| result.topic_results);
         verify_request
             .partitions
             .iter()

@@ -195,10 +195,10 @@ fn from_consumer_group(group: newer::DescribedGroup, coordinator: BrokerId) -> G
 fn from_classic_group(group: classic::DescribedGroup, coordinator: BrokerId) -> GroupDescription {
     let is_consumer = group.protocol_type == CONSUMER_PROTOCOL;
     let member = |member: classic::DescribedGroupMember| {
-        let subscription = Some(&member.member_metadata).filter(|_| is_consumer);
+        let subscription = is_consumer.then_some(&member.member_metadata);
         let subscription: Option<ConsumerProtocolSubscription> =
             subscription.and_then(|bytes| without_version(bytes).ok());
-        let assignment = Some(&member.member_assignment).filter(|_| is_consumer).and_then(decode_assignment);
+        let assignment = is_consumer.then_some(&member.member_assignment).and_then(decode_assignment);
         let assigned = assignment.into_iter().flat_map(|assignment| assignment.assigned_partitions);
         GroupMember {
             member_id: member.member_id.to_string(),

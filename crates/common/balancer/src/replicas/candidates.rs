@@ -100,7 +100,7 @@ mod tests {
         let mut candidates = Candidates::among(&Vec::from_iter(0..300), |at| !(100..110).contains(at));
         for range in (0..300).rev().flat_map(|start| (start..=300).map(move |end| start..end)) {
             assert_eq!(candidates.last(range.clone(), fits), range.clone().rfind(is_fit));
-            assert_eq!(candidates.first(range.clone(), fits), range.clone().find(is_fit));
+            assert_eq!(candidates.first(range.clone(), fits), range.into_iter().find(is_fit));
         }
         assert_eq!(rejections.get(), 285);
     }

@@ -38,7 +38,7 @@ fn random_cluster(seed: u64) -> Fixture {
                 2 => Some(typical + random.random_range(0..=typical / 10)),
                 3 => Some(cluster.skewed_size()),
                 4 => Some(if random.random_bool(0.05) { 500 * GIB } else { random.random_range(0..2) * GIB }),
-                _ => Some(typical).filter(|_| random.random_bool(0.9)),
+                _ => random.random_bool(0.9).then_some(typical),
             };
             cluster.scatter(topic, factor, old, size);
             if random.random_bool(0.1) {
@@ -55,8 +55,8 @@ fn random_cluster(seed: u64) -> Fixture {
         let bytes = cluster.bytes();
         let mean = bytes.iter().sum::<u64>() / count as u64 + GIB;
         for (broker, used) in cluster.brokers.iter_mut().zip(bytes) {
-            broker.capacity_bytes =
-                Some(used.max(mean * random.random_range(10..40) / 10)).filter(|_| random.random_bool(0.95));
+            let capacity = used.max(mean * random.random_range(10..40) / 10);
+            broker.capacity_bytes = random.random_bool(0.95).then_some(capacity);
         }
     }
     cluster

@@ -49,7 +49,7 @@ impl Container {
     }
 
     fn store(&self, name: &str, password: &str) -> Store {
-        let password = Some(Secret(password.to_owned())).filter(|_| !password.is_empty());
+        let password = (!password.is_empty()).then(|| Secret(password.to_owned()));
         Store::File { path: self.dir.path().join(name), password }
     }
 

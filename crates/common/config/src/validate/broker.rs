@@ -152,7 +152,7 @@ fn number(config: &Config, dynamic: &DynamicBrokerConfigs, name: &str) -> i64 {
 }
 
 fn text(config: &Config, dynamic: &DynamicBrokerConfigs, name: &str) -> String {
-    keys::broker_key(name).map(|key| broker_value(config, dynamic, key).to_string()).unwrap_or_default()
+    keys::broker_key(name).map_or_default(|key| broker_value(config, dynamic, key).to_string())
 }
 
 #[cfg(test)]

@@ -191,7 +191,7 @@ impl Connection {
         let ClientTable { position_bytes, position_bytes_max, .. } = &*self.table;
         let reserve = |bytes| {
             let add = |used| Some(used + bytes).filter(|sum| *sum <= position_bytes_max.load(Relaxed));
-            position_bytes.fetch_update(Relaxed, Relaxed, add).is_ok()
+            position_bytes.try_update(Relaxed, Relaxed, add).is_ok()
         };
         self.update(REENTRY_S, |entry, now| {
             entry.read(now, topic, bytes);

@@ -24,7 +24,7 @@ fn merged<'a>(graph: &'a Graph, ids: &[NodeId]) -> Option<Vec<&'a Node>> {
         let node = &graph.nodes[id];
         nodes.push(node);
         // `not` and `if` only test the value, and declare nothing about it.
-        let tests = node.applicators.as_ref().map(|it| [it.not, it.condition]).unwrap_or_default();
+        let tests = node.applicators.as_ref().map_or_default(|it| [it.not, it.condition]);
         found.extend(node.in_place_children().into_iter().filter(|child| !tests.contains(&Some(*child))));
         if found.len() > MERGED_MAX {
             break;

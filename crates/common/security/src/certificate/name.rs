@@ -69,8 +69,7 @@ fn text(value: AnyRef<'_>) -> Option<String> {
         }
         Tag::TeletexString => Some(bytes.iter().map(|byte| char::from(*byte)).collect()),
         Tag::BmpString => {
-            let units: Vec<u16> =
-                bytes.chunks_exact(2).map(|two| u16::from(two[0]) << 8 | u16::from(two[1])).collect();
+            let units: Vec<u16> = bytes.as_chunks().0.iter().copied().map(u16::from_be_bytes).collect();
             Some(String::from_utf16_lossy(&units))
         }
         _ => None,

@@ -245,8 +245,7 @@ impl SaslExchange<'_> {
         let request = SaslAuthenticateRequest { auth_bytes: token, ..SaslAuthenticateRequest::default() };
         let response = self.round_trip(AUTHENTICATE_VERSION, &request).await?;
         if response.error_code != ErrorCode::None.code() {
-            let error_text =
-                response.error_message.map(|error_text| error_text.to_string()).unwrap_or_default();
+            let error_text = response.error_message.map_or_default(|error_text| error_text.to_string());
             return Err(io::Error::other(format!("{REFUSED}: {error_text}")));
         }
         let lifetime = u64::try_from(response.session_lifetime_ms).ok().filter(|ms| *ms > 0);

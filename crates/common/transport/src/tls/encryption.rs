@@ -14,7 +14,7 @@ use std::num::NonZeroU32;
 use aws_lc_rs::cipher::{self, DecryptionContext, PaddedBlockDecryptingKey, UnboundCipherKey};
 use aws_lc_rs::{hmac, pbkdf2};
 use cbc::cipher::block_padding::Pkcs7;
-use cbc::cipher::{BlockCipher, BlockDecryptMut, KeyInit, KeyIvInit as _};
+use cbc::cipher::{BlockCipherDecrypt, BlockModeDecrypt as _, KeyInit, KeyIvInit as _};
 use der::asn1::{ObjectIdentifier, OctetString};
 use der::{AnyRef, Choice, Decode as _, DecodeValue, Sequence};
 use md5::{Digest as _, Md5};
@@ -212,7 +212,7 @@ fn aes_cbc(key: &[u8], iv: &[u8], data: &[u8]) -> Option<Vec<u8>> {
     key.decrypt(&mut data.to_vec(), context).ok().map(|plain| plain.to_vec())
 }
 
-fn cbc<C: BlockCipher + BlockDecryptMut + KeyInit>(key: &[u8], iv: &[u8], data: &[u8]) -> Option<Vec<u8>> {
+fn cbc<C: BlockCipherDecrypt + KeyInit>(key: &[u8], iv: &[u8], data: &[u8]) -> Option<Vec<u8>> {
     let decryptor = cbc::Decryptor::<C>::new_from_slices(key, iv).ok()?;
-    decryptor.decrypt_padded_mut::<Pkcs7>(&mut data.to_vec()).ok().map(<[u8]>::to_vec)
+    decryptor.decrypt_padded::<Pkcs7>(&mut data.to_vec()).ok().map(<[u8]>::to_vec)
 }

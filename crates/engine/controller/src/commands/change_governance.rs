@@ -43,7 +43,7 @@ pub(crate) fn decide(
     // Stores or removes a tenant, deletes the `obsolete` ACLs, and creates those of new owners.
     let store = |name: &str, new: Option<&Tenant>, obsolete: Vec<Acl>| {
         let mut records = store_tenant(image, rules, name, new)?;
-        let kept = new.map(Tenant::owner_acls).unwrap_or_default();
+        let kept = new.map_or_default(Tenant::owner_acls);
         let obsolete: HashSet<Acl> = obsolete.into_iter().filter(|acl| !kept.contains(acl)).collect();
         records.extend(remove_acls(image, |acl| obsolete.contains(acl)));
         let missing = kept.iter().filter(|acl| !image.acls().contains(acl));

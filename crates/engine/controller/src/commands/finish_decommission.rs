@@ -27,7 +27,7 @@ pub(crate) fn decide(
     }
     let mut records = Vec::new();
     for id in &ids {
-        let mut directories = image.broker(*id).map(|broker| broker.log_dirs.clone()).unwrap_or_default();
+        let mut directories = image.broker(*id).map_or_default(|broker| broker.log_dirs.clone());
         let vote = voters.iter().find(|voter| voter.id == *id).map(|voter| voter.directory_id);
         directories.extend(vote.filter(|directory| !directories.contains(directory)));
         // A dedicated controller has no registration, and so gets no records here.

@@ -116,7 +116,7 @@ fn record_crash_in_deleted_topics(
 /// If a new disk has taken the place of an old one, assigns the broker's replicas without a known directory to the old one. They would
 /// otherwise count as present, and an empty replica could be elected. The broker reports those that it finds elsewhere.
 fn pin_to_replaced_disk(image: &MetadataImage, broker: &BrokerRegistration) -> Vec<MetadataRecord> {
-    let old = image.broker(broker.id).map(|known| known.log_dirs.as_slice()).unwrap_or_default();
+    let old = image.broker(broker.id).map_or_default(|known| known.log_dirs.as_slice());
     let has_new = broker.log_dirs.iter().any(|dir| !old.contains(dir));
     let gone = old.iter().copied().find(|dir| !broker.log_dirs.contains(dir));
     let Some(directory) = gone.filter(|_| has_new) else { return Vec::new() };

@@ -30,7 +30,7 @@ impl Controller {
         offline: &[Uuid],
     ) -> Result<(), ApiError> {
         let decide = |image: &MetadataImage| {
-            let dirs = image.broker(broker.0).map(|broker| broker.log_dirs.as_slice()).unwrap_or_default();
+            let dirs = image.broker(broker.0).map_or_default(|broker| broker.log_dirs.as_slice());
             let online: Vec<Uuid> = dirs.iter().filter(|dir| !offline.contains(dir)).copied().collect();
             if online.is_empty() {
                 return Decision { records: Vec::new(), answer: () };

@@ -67,7 +67,7 @@ pub(super) fn encode_members(members: &Members) -> io::Result<Bytes> {
 }
 
 fn voter_data(key: ReplicaKey, info: Option<&VoterInfo>) -> VoterData {
-    let listeners = info.map(|info| &*info.listeners).unwrap_or_default();
+    let listeners = info.map_or_default(|info| &*info.listeners);
     let endpoint = |listener: &VoterListener| Endpoint {
         name: (&*listener.name).into(),
         host: (&*listener.host).into(),
@@ -147,9 +147,8 @@ fn take_keys(rest: &mut &[u8]) -> io::Result<Vec<ReplicaKey>> {
         let directory_id = Uuid(*directory.first_chunk::<16>()?);
         Some(ReplicaKey { id: BrokerId(i32::from_be_bytes(*id)), directory_id })
     };
-    keys.chunks_exact(REPLICA_KEY_BYTES)
-        .map(|bytes| key(bytes).ok_or_else(|| damaged("invalid replica key")))
-        .collect()
+    let (keys, _) = keys.as_chunks::<REPLICA_KEY_BYTES>();
+    keys.iter().map(|bytes| key(bytes).ok_or_else(|| damaged("invalid replica key"))).collect()
 }
 
 fn take_u16(rest: &mut &[u8]) -> io::Result<u16> {

@@ -125,7 +125,7 @@ pub(super) fn write_snapshot(
     // A survivor that was no voter reports its listeners when it starts.
     let known = state.voters.iter().find(|voter| voter.id == survivor.id);
     let info = VoterInfo {
-        listeners: known.map(|voter| voter.listeners.clone()).unwrap_or_default(),
+        listeners: known.map_or_default(|voter| voter.listeners.clone()),
         kraft_version: kraft_version(&state.voters),
     };
     let members =

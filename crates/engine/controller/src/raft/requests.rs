@@ -224,8 +224,7 @@ impl RaftNode {
                 .voter_set()
                 .into_iter()
                 .find(|voter| voter.id == leader.id)
-                .map(|it| it.listeners)
-                .unwrap_or_default();
+                .map_or_default(|it| it.listeners);
             others.retain(|listener| *listener.name != *own.name);
             Some([vec![own], listeners_to_wire(&others)].concat())
         };
@@ -235,7 +234,7 @@ impl RaftNode {
             listeners: listeners_to_wire(&self.network.options.listeners),
             is_initialized,
             leader_id: leader.map_or(-1, |leader| leader.id.0),
-            leader_directory: leader.map(|leader| leader.directory_id).unwrap_or_default(),
+            leader_directory: leader.map_or_default(|leader| leader.directory_id),
             leader_listeners: leader.and_then(leader_listeners).unwrap_or_default(),
             ..HelloAnswer::default()
         };

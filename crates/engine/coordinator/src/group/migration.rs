@@ -183,7 +183,7 @@ pub(super) fn maybe_downgrade(draft: &mut Draft, context: &Context<'_>) {
     for (member_id, member) in draft.group.members() {
         if let Some(speaks) = &member.info.classic {
             let assigned = &member.current.assigned;
-            let metadata = speaks.protocols.first().map(|(_, metadata)| metadata.clone()).unwrap_or_default();
+            let metadata = speaks.protocols.first().map_or_default(|(_, metadata)| metadata.clone());
             let assignment = embedded::encode_assignment(assigned, &metadata, &context.cluster.image);
             classic.insert(member_id, downgraded(&member.info, speaks, assignment));
         }

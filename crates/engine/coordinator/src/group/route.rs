@@ -305,7 +305,7 @@ impl GroupShard {
             }
             Some(Group::Share(_)) | None => Err(ErrorCode::GroupIdNotFound),
             Some(group) => {
-                let subscribed = group.modern().map(ModernGroup::topics).unwrap_or_default();
+                let subscribed = group.modern().map_or_default(ModernGroup::topics);
                 let is_subscribed = |topic: &str| subscribed.contains(topic);
                 Ok(delete::delete_offsets(&self.offsets, group_id, partitions, is_subscribed))
             }

@@ -68,8 +68,7 @@ impl DelegationToken {
             unknown_tags: self
                 .owner
                 .encode_groups()
-                .map(|groups| UnknownTags::of(tags::GROUPS, &groups))
-                .unwrap_or_default(),
+                .map_or_default(|groups| UnknownTags::of(tags::GROUPS, &groups)),
         }
     }
 }

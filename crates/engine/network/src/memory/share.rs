@@ -90,7 +90,7 @@ impl Share {
         }
         let fits = |counted: usize| counted.saturating_add(claim.free_bytes_min) <= self.limit;
         self.counted
-            .fetch_update(SeqCst, SeqCst, |counted| fits(counted).then(|| counted + claim.bytes))
+            .try_update(SeqCst, SeqCst, |counted| fits(counted).then(|| counted + claim.bytes))
             .ok()?;
         Some(Grant { counted: claim.bytes, ..Grant::default() })
     }

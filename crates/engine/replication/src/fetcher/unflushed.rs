@@ -84,7 +84,7 @@ impl Unflushed {
 
     /// Reports the durable ends whenever they advance. If this is cancelled, the next fetch states them.
     pub(super) async fn report(&mut self, reporter: Option<impl DurableEndReporter>) -> Infallible {
-        let Some(reporter) = reporter else { return pending().await };
+        let Some(reporter) = reporter else { pending().await };
         loop {
             self.advanced.clear();
             let mut has_busy = false;

@@ -181,7 +181,7 @@ impl World {
             if is_remote { Some(self.bucket.read(offset)) } else { local() }.map(Bytes::from)
         };
         let is_restored = self.nodes[role as usize].harmed.as_ref().is_some_and(|it| it.is_restored);
-        let all = log.lock().map(|log| log.damage()).unwrap_or_default();
+        let all = log.lock().map_or_default(|log| log.damage());
         for damage in all.chunk_by(|a, b| a.segment == b.segment) {
             let mut choose = |_: &Damage| Ok(Some(Box::new(copies) as Copies<'_>));
             match repair(log, damage[0].segment, &mut choose, &Unpaced::at(self.now)) {
@@ -306,7 +306,8 @@ fn is_detectable(fs: &SimFs, path: &Path, harm: Harm, recovery_point: i64) -> bo
 /// an entry only against its batch. In the active segment, that batch may be one of the next to be written.
 fn names_equal_batch(fs: &SimFs, path: &Path, mut index: Vec<u8>, (position, mask): (usize, u8)) -> bool {
     index[position] ^= mask;
-    let (entry, log_path) = (index.chunks_exact(12).nth(position / 12), path.with_extension("log"));
+    let entry = index.as_chunks::<12>().0.get(position / 12);
+    let log_path = path.with_extension("log");
     let Some(entry) = entry.filter(|_| position % 12 >= 8 && fs.exists(&log_path)) else { return false };
     let timestamp = i64::from_be_bytes(entry[..8].try_into().unwrap());
     let base_offset: i64 = path.file_stem().unwrap().to_str().unwrap().parse().unwrap();

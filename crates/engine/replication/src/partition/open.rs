@@ -107,7 +107,7 @@ impl Partition {
         }
         state.waiters.wake_all();
         // Request a flush, so that earlier unsynced records can be committed.
-        let effects = state.open.as_mut().map(|open| open.step(Event::CommitAwaited)).unwrap_or_default();
+        let effects = state.open.as_mut().map_or_default(|open| open.step(Event::CommitAwaited));
         self.apply_effects(state, effects);
     }
 

@@ -175,7 +175,7 @@ impl Partition {
             return;
         }
         let tick = Event::Tick { now: (self.host.monotonic_clock)() };
-        let effects = state.open.as_mut().map(|open| open.step(tick)).unwrap_or_default();
+        let effects = state.open.as_mut().map_or_default(|open| open.step(tick));
         self.apply_effects(&mut state, effects);
     }
 

@@ -177,7 +177,7 @@ impl InlineWrites {
             return write();
         }
         let take_slot = |running| (running < self.max).then_some(running + 1);
-        if self.running.fetch_update(Ordering::Relaxed, Ordering::Relaxed, take_slot).is_err() {
+        if self.running.try_update(Ordering::Relaxed, Ordering::Relaxed, take_slot).is_err() {
             return run_blocking(write);
         }
         wakeups::wake_all_held_back();

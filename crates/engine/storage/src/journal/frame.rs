@@ -198,9 +198,11 @@ fn decode_tails(mut frame: Bytes, stamp: &mut Stamp) -> Option<Vec<JournaledTail
         if topic.is_empty() {
             let mut fields = &topic_id.to_be_bytes()[..];
             stamp.durable = fields.get_u32();
-            stamp.needed_before = Some(fields.get_u32()).filter(|_| fields.get_u8() == 0);
-            for (tail, mut epoch) in tails.iter_mut().zip(batches.chunks_exact(EPOCH_LEN)) {
-                tail.epoch_before = Some(LeaderEpoch(epoch.get_i32())).filter(|it| *it != LeaderEpoch::NONE);
+            let needed_before = fields.get_u32();
+            stamp.needed_before = (fields.get_u8() == 0).then_some(needed_before);
+            for (tail, epoch) in tails.iter_mut().zip(batches.as_chunks::<EPOCH_LEN>().0) {
+                tail.epoch_before =
+                    Some(LeaderEpoch(i32::from_be_bytes(*epoch))).filter(|it| *it != LeaderEpoch::NONE);
             }
             continue;
         }

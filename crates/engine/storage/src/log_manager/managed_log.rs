@@ -370,7 +370,7 @@ impl ManagedLog {
             Err(error) if error.kind() != io::ErrorKind::NotFound => return true,
             names => names.unwrap_or_default(),
         };
-        let removed = self.lock().map(|log| log.segments_without_file(&names)).unwrap_or_default();
+        let removed = self.lock().map_or_default(|log| log.segments_without_file(&names));
         removed.iter().for_each(|base| self.dir.suspect(&self.partition, *base, Suspicion::Invalid));
         self.listed_at.store(modified.filter(|_| removed.is_empty()).unwrap_or(-1), Ordering::Relaxed);
         removed.is_empty()

@@ -291,7 +291,7 @@ impl SimDisk {
     }
 
     pub(super) fn flush_drive(&mut self) -> io::Result<()> {
-        let cached = self.drive_cache.as_mut().map(std::mem::take).unwrap_or_default();
+        let cached = self.drive_cache.as_mut().map_or_default(std::mem::take);
         cached.into_iter().try_for_each(|node| match self.file_mut(node) {
             Ok(file) => file.sync_or_report(),
             Err(_) => self.sync_entries(node),

@@ -48,11 +48,11 @@ replace! {
         }
         Ok(0)
     };
-    fn read(fd: Fd, bytes: *mut u8, len: usize) -> isize, |caller| if is_virtual(fd) => {
-        caller.enter().receive(fd, buffer(bytes, len), false).map(usize::cast_signed)
+    fn read(fd: Fd, bytes: *mut libc::c_void, len: usize) -> isize, |caller| if is_virtual(fd) => {
+        caller.enter().receive(fd, buffer(bytes.cast(), len), false).map(usize::cast_signed)
     };
-    fn write(fd: Fd, bytes: *const u8, len: usize) -> isize, |caller| if is_virtual(fd) => {
-        caller.enter().write(fd, data(bytes, len)).map(usize::cast_signed)
+    fn write(fd: Fd, bytes: *const libc::c_void, len: usize) -> isize, |caller| if is_virtual(fd) => {
+        caller.enter().write(fd, data(bytes.cast(), len)).map(usize::cast_signed)
     };
     fn writev(fd: Fd, parts: *const iovec, count: c_int) -> isize, |caller| if is_virtual(fd) => {
         let parts = (0..count as usize).map(|index| *parts.add(index));

@@ -85,7 +85,7 @@ pub(super) async fn offsets(session: &Session, args: &DeleteOffsetsArgs) -> Resu
 pub(super) async fn members(session: &Session, args: &RemoveMemberArgs) -> Result<Outcome, Failure> {
     let described = groups::describe(&session.cluster, &[&args.group]).await;
     let group = described.into_iter().next().map(|(_, group)| group).transpose()?;
-    let known = group.map(|group| group.members).unwrap_or_default();
+    let known = group.map_or_default(|group| group.members);
     let is_named = |id: &String, instance: &Option<String>| {
         args.members.is_empty()
             || args.members.contains(id)

@@ -116,7 +116,7 @@ pub(super) async fn run(session: &Session, args: &LagArgs) -> Result<Outcome, Fa
         }
         if lag.partitions.is_empty() && known.is_empty() {
             if !args.groups.is_empty() {
-                let scope = args.topic.as_ref().map(|topic| format!(" in {topic}")).unwrap_or_default();
+                let scope = args.topic.as_ref().map_or_default(|topic| format!(" in {topic}"));
                 let message = format!("group {name} has no committed offsets{scope}");
                 failures.push(
                     Failure::new("NO_OFFSETS", message)

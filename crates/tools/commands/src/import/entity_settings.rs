@@ -47,7 +47,7 @@ async fn copy(import: &Import<'_>, resources: Vec<Resource>, outcome: &mut Outco
     }
     let resources: Vec<Resource> = wanted.keys().cloned().collect();
     for (resource, known) in configs::describe(&import.to, &resources, false).await {
-        let known = known.map(|known| entity_overrides(&known)).unwrap_or_default();
+        let known = known.map_or_default(|known| entity_overrides(&known));
         if let Some(set) = wanted.get_mut(&resource) {
             set.retain(|setting| !known.contains(setting));
         }

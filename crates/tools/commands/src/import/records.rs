@@ -120,7 +120,7 @@ impl Copier {
     }
 
     pub(super) fn add(&mut self, key: &Key, position: CopyPosition) {
-        let until = Some(position.end).filter(|_| !self.follow);
+        let until = (!self.follow).then_some(position.end);
         let copied = Copied { position, records: 0, until, unsure: None, unconfirmed: Vec::new() };
         self.copy_positions.insert(key.clone(), copied);
         self.seek_to_target_end(key);

@@ -254,7 +254,7 @@ fn without(items: &[String], others: &[String]) -> Vec<String> {
 
 fn removals(added: &BTreeMap<&str, Vec<String>>, current: &HashMap<String, Vec<String>>) -> Vec<KeyChange> {
     let removal = |(key, ours): (&&str, &Vec<String>)| {
-        let theirs = current.get(*key).map(|items| without(items, ours)).unwrap_or_default();
+        let theirs = current.get(*key).map_or_default(|items| without(items, ours));
         match *key {
             _ if theirs.is_empty() => Some(((*key).to_owned(), Change::Delete, None)),
             LEADER_RATE | FOLLOWER_RATE => None,

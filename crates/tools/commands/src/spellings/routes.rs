@@ -152,7 +152,8 @@ fn is_given(words: &[&str], option: &str) -> bool {
 
 /// Removes the connection options at `index`, with their values, and returns them.
 fn take_global_options<'a>(words: &mut Vec<&'a str>, index: usize) -> Vec<&'a str> {
-    let pairs = words[index..].chunks_exact(2).take_while(|pair| GLOBAL_OPTIONS.contains(&pair[0])).count();
+    let pairs =
+        words[index..].as_chunks().0.iter().take_while(|[name, _]| GLOBAL_OPTIONS.contains(name)).count();
     words.drain(index..index + 2 * pairs).collect()
 }
 

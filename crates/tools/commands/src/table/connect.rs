@@ -114,12 +114,8 @@ impl Target<'_> {
 
     fn duckdb(&self) -> Vec<String> {
         let quoted = |text: &str| format!("'{}'", text.replace('\'', "''"));
-        let region = self
-            .access
-            .s3_region
-            .as_deref()
-            .map(|region| format!(", REGION {}", quoted(region)))
-            .unwrap_or_default();
+        let region =
+            self.access.s3_region.as_deref().map_or_default(|region| format!(", REGION {}", quoted(region)));
         let secret =
             self.access.s3_endpoint.as_deref().and_then(|url| url.split_once("://")).map(|(scheme, host)| {
                 format!(

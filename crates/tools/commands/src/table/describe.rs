@@ -39,8 +39,7 @@ pub(super) async fn list(session: &Session) -> Result<Outcome, Failure> {
 
 pub(super) async fn describe(session: &Session, name: &str) -> Result<Outcome, Failure> {
     let report = find(session, name).await?;
-    let behind =
-        report.lag_records.map(|lag| format!(", {} offsets", count(lag.unsigned_abs()))).unwrap_or_default();
+    let behind = report.lag_records.map_or_default(|lag| format!(", {} offsets", count(lag.unsigned_abs())));
     let lines = [
         ("table", format!("{}.{}", report.namespace, report.name)),
         ("topic", report.topic.clone()),

@@ -167,7 +167,7 @@ fn headline(preview: &Preview) -> String {
     let source = match (&preview.subject, columns) {
         (_, 0) => "columns follow with the first record".to_owned(),
         (subject, _) => {
-            let from = subject.as_ref().map(|subject| format!(" from subject {subject}")).unwrap_or_default();
+            let from = subject.as_ref().map_or_default(|subject| format!(" from subject {subject}"));
             format!("{}{from}", crate::words::plural(columns, "column"))
         }
     };

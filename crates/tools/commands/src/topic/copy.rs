@@ -292,7 +292,7 @@ async fn copy(
 fn new_record(topic: &Arc<str>, record: Record, keeps_partitions: bool) -> NewRecord {
     NewRecord {
         topic: Arc::clone(topic),
-        partition: Some(record.partition).filter(|_| keeps_partitions),
+        partition: keeps_partitions.then_some(record.partition),
         key: record.key,
         value: record.value,
         headers: record

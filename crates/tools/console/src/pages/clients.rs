@@ -41,7 +41,7 @@ pub(crate) async fn page(user: &User, topic: Option<&str>) -> Result<Page, Failu
         }
         let mut clients = reports.merged();
         for client in clients.iter_mut().filter(|_| topic.is_some()) {
-            client.traffic = client.topics.first().map(|it| it.traffic).unwrap_or_default();
+            client.traffic = client.topics.first().map_or_default(|it| it.traffic);
         }
         let row = |client: &Client| {
             let mut row = client_row(client);

@@ -134,13 +134,13 @@ impl Filter {
 
     /// Returns what the expression could not read or compare so far.
     pub(crate) fn warnings(&self) -> Vec<String> {
-        self.expression.as_ref().map(|(filter, _)| filter.warnings()).unwrap_or_default()
+        self.expression.as_ref().map_or_default(|(filter, _)| filter.warnings())
     }
 
     /// Returns the part of the topic in which records can match.
     pub(crate) fn bounds(&self) -> Bounds {
         let since = Bounds { times: self.since.unwrap_or(i64::MIN)..i64::MAX, ..Bounds::default() };
-        since.and(self.expression.as_ref().map(|(filter, _)| filter.bounds()).unwrap_or_default())
+        since.and(self.expression.as_ref().map_or_default(|(filter, _)| filter.bounds()))
     }
 
     /// Adds the conditions to an `ottla consume` command.

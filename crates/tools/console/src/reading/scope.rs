@@ -102,7 +102,7 @@ impl Scope {
             Start::Offset(offset) => consume.with(&format!("--from {offset}")),
             Start::Time(time) => consume.with(&format!("--from @{time}")),
         };
-        let partition = self.partition.map(|index| format!(":{index}")).unwrap_or_default();
+        let partition = self.partition.map_or_default(|index| format!(":{index}"));
         command.with("--committed").argument(&format!("{topic}{partition}")).into()
     }
 }

@@ -214,8 +214,7 @@ impl<'a> Rules<'a> {
     fn past_end(&self) -> Option<Finding> {
         let beyond: Vec<_> = self.group.partitions.iter().filter(|it| it.past_end.is_some()).collect();
         let first = beyond.first()?;
-        let owner =
-            self.owner(first).map(|_| format!(". {} owns it", self.consumer(first))).unwrap_or_default();
+        let owner = self.owner(first).map_or_default(|_| format!(". {} owns it", self.consumer(first)));
         let predicate = format!(
             "has committed offset {} in {}, whose log ends at {}{owner}",
             first.past_end?,
@@ -401,5 +400,5 @@ fn place(Partition { topic, partition, .. }: &Partition, count: usize) -> String
 /// Returns a sentence about retention, if that begins to delete unread records within a day.
 fn deadline(partition: &Partition) -> String {
     let soon = partition.expires_in_ms.filter(|ms| *ms < 86_400_000);
-    soon.map(|ms| format!(". Retention may delete unread records in {}", span_ms(ms))).unwrap_or_default()
+    soon.map_or_default(|ms| format!(". Retention may delete unread records in {}", span_ms(ms)))
 }

@@ -178,7 +178,7 @@ pub(crate) fn describe(event: &Kind) -> String {
 }
 
 fn describe_rebalance(Rebalance { reason, client_reason, duration_ms, members }: &Rebalance) -> String {
-    let words = client_reason.as_ref().map(|words| format!(", saying \"{words}\"")).unwrap_or_default();
+    let words = client_reason.as_ref().map_or_default(|words| format!(", saying \"{words}\""));
     let Some((ms, members)) = duration_ms.zip(*members) else {
         return format!("A rebalance began: {reason}{words}");
     };

@@ -68,7 +68,7 @@ pub(super) fn controllers(snapshot: &Snapshot) -> Vec<Finding> {
             );
             return Some(check.finding("controllers", message).with_remedy(CUT_OFF_REMEDY));
         }
-        let reason = failure.map(|(_, reason)| format!(": {reason}")).unwrap_or_default();
+        let reason = failure.map_or_default(|(_, reason)| format!(": {reason}"));
         let finding =
             check.finding("controllers", format!("Controller {id} {problem}{reason}")).with("ID", id);
         let is_fixed = !is_replaced && snapshot.quorum.has_static_voter(BrokerId(id));

@@ -68,7 +68,7 @@ impl Entities {
 
     /// Returns the first entity type in the singular, for messages.
     pub(super) fn singular(&self) -> &str {
-        let kind = self.types.first().map(String::as_str).unwrap_or_default();
+        let kind = self.types.first().map_or_default(String::as_str);
         kind.strip_suffix('s').unwrap_or(kind)
     }
 }

@@ -82,7 +82,7 @@ mod tests {
 
     /// Formats everything on an option's row except its prose: name, argument, default and listed values.
     fn signature(option: &Opt) -> String {
-        let default = option.default.map(|value| format!(" (default: {value})")).unwrap_or_default();
+        let default = option.default.map_or_default(|value| format!(" (default: {value})"));
         let mut lines = vec![format!("{}{default}", left(option))];
         lines.extend(option.help.lines().filter(|line| line.starts_with('\t')).map(str::to_owned));
         lines.join("\n") + "\n"

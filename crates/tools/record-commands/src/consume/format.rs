@@ -102,7 +102,7 @@ impl Format {
                     Some('v' | 's') => Part::Bytes { is_key: false, encoding: encoding(&mut rest)? },
                     Some('j') => Part::Json,
                     other => {
-                        let sign = other.map(String::from).unwrap_or_default();
+                        let sign = other.map_or_default(String::from);
                         return Err(format!("%{sign}: expected %t %p %o %k %v %h %d %T %K %S %j or %%"));
                     }
                 },
@@ -188,7 +188,7 @@ fn bytes_of(record: &Record, is_key: bool) -> Option<&Bytes> {
 }
 
 fn write_bytes(bytes: Option<&Bytes>, encoding: Encoding, out: &mut Vec<u8>) {
-    let bytes = bytes.map(|bytes| &**bytes).unwrap_or_default();
+    let bytes = bytes.map_or_default(|bytes| &**bytes);
     match encoding {
         Encoding::Plain if *IS_TERMINAL => {
             let text = String::from_utf8_lossy(bytes);

@@ -37,7 +37,7 @@ impl<'a> Tail<'a> {
         count: usize,
         printer: &mut Printer<'_>,
     ) -> Vec<Vec<u8>> {
-        let bounds = printer.filter.map(Filter::bounds).unwrap_or_default();
+        let bounds = printer.filter.map_or_default(Filter::bounds);
         let mut reader = self.reader();
         for (topic, partition) in layout.partitions().filter(|(_, index)| bounds.has_partition(*index)) {
             reader.add(topic, partition, Seek::START, Some(Seek::END));

@@ -69,7 +69,7 @@ impl Printer {
             }
             Output::Name => {
                 for row in rows {
-                    out.extend([&*row.cells.first().map(cell).unwrap_or_default(), "\n"]);
+                    out.extend([&*row.cells.first().map_or_default(cell), "\n"]);
                 }
             }
             Output::Table | Output::Wide => {

@@ -435,7 +435,7 @@ fn random_request(world: &mut World, random: &mut SeededRandom) -> bool {
         (random_acl(random), random.pick(&["pay.a", "pay.kept", "dlq.pay.a"]).unwrap(), random.below(5));
     let (retention, current) = (random.pick(&["-1", "5", "11"]).unwrap(), world.image.clone());
     let scope = scope_of_member(&current);
-    let filter = AclFilter::new((1, Some(&*acl.resource_name).filter(|_| count > 0), 2), (None, None, 1, 1));
+    let filter = AclFilter::new((1, (count > 0).then_some(&*acl.resource_name), 2), (None, None, 1, 1));
     let deleted = current.deleted_topics().next().map_or(Uuid::ZERO, |deleted| deleted.topic.id);
     match random.below(7) {
         0 => world

@@ -55,7 +55,7 @@ impl RaftNode {
                 // The second attempt uses a new connection, in case only the old one was silent.
                 let is_reachable =
                     responds(peer).await || timeout(interval * 5, responds(peer)).await == Ok(true);
-                *self.network.contact.unreachable_leader.lock() = Some(vote).filter(|_| !is_reachable);
+                *self.network.contact.unreachable_leader.lock() = (!is_reachable).then_some(vote);
                 sleep(interval).await;
             } else {
                 *self.network.contact.unreachable_leader.lock() = None;

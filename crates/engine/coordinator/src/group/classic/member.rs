@@ -76,8 +76,7 @@ impl Member {
         self.protocols
             .iter()
             .find(|protocol| Some(&*protocol.name) == protocol_name)
-            .map(|protocol| protocol.metadata.clone())
-            .unwrap_or_default()
+            .map_or_default(|protocol| protocol.metadata.clone())
     }
 
     /// Returns the member's preferred protocol among those that `is_candidate` accepts.

@@ -27,7 +27,7 @@ pub(in crate::group) fn group_metadata(
         session_timeout: member.session_timeout_ms,
         subscription: member.metadata(protocol_name),
         assignment: match assignments {
-            Some((given, _)) => given.get(&**member_id).map(|&bytes| bytes.clone()).unwrap_or_default(),
+            Some((given, _)) => given.get(&**member_id).map_or_default(|&bytes| bytes.clone()),
             None => member.assignment.clone(),
         },
         ..MemberMetadata::default()

@@ -25,7 +25,7 @@ impl HardState {
     ) -> DescribedGroup {
         let assignor = self.preferred_assignor().unwrap_or_else(|| config.default_assignor());
         let members = self.members().map(|(member_id, member)| {
-            let target = self.target.of(member_id).map(|target| named(target, image)).unwrap_or_default();
+            let target = self.target.of(member_id).map_or_default(|target| named(target, image));
             DescribedMember {
                 member_id: Str::from(&**member_id),
                 target_assignment: target,
@@ -70,7 +70,7 @@ fn described(member: &Member, image: &MetadataImage) -> DescribedMember {
         client_id: Str::from(&*info.client_id),
         client_host: Str::from(&*info.client_host),
         subscribed_topic_names: info.subscription.topics.iter().map(|topic| Str::from(&**topic)).collect(),
-        subscribed_topic_regex: Some(info.subscription.pattern.as_deref().map(Str::from).unwrap_or_default()),
+        subscribed_topic_regex: Some(info.subscription.pattern.as_deref().map_or_default(Str::from)),
         assignment: named(&assigned, image),
         member_type: if member.is_classic() { CLASSIC } else { CONSUMER },
         ..DescribedMember::default()

@@ -95,7 +95,7 @@ fn info_value(info: &MemberInfo) -> metadata::ConsumerGroupMemberMetadataValue {
         client_id: text(&info.client_id),
         client_host: text(&info.client_host),
         subscribed_topic_names: info.subscription.topics.iter().map(text).collect(),
-        subscribed_topic_regex: Some(info.subscription.pattern.as_ref().map(text).unwrap_or_default()),
+        subscribed_topic_regex: Some(info.subscription.pattern.as_ref().map_or_default(text)),
         rebalance_timeout_ms: info.rebalance_timeout_ms,
         server_assignor: info.server_assignor.as_ref().map(text),
         classic_member_metadata: classic,

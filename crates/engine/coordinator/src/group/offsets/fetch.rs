@@ -40,11 +40,11 @@ fn fetched(topic: Str, partition: i32, offset: Option<&CommittedOffset>, is_unst
     let offset = offset.filter(|_| !is_unstable);
     FetchedOffset {
         topic,
-        topic_id: offset.map(|offset| offset.topic_id).unwrap_or_default(),
+        topic_id: offset.map_or_default(|offset| offset.topic_id),
         partition,
         offset: offset.map_or(Offset::NONE, |offset| offset.offset),
         leader_epoch: offset.map_or(LeaderEpoch::NONE, |offset| offset.leader_epoch),
-        metadata: offset.map(|offset| Str::from(&*offset.metadata)).unwrap_or_default(),
+        metadata: offset.map_or_default(|offset| Str::from(&*offset.metadata)),
         error,
     }
 }

@@ -75,7 +75,7 @@ impl GroupShard {
             }
             group => {
                 let active = group.and_then(Group::modern).filter(|group| group.member_count() > 0);
-                Some(active.map(|group| group.topics()).unwrap_or_default())
+                Some(active.map_or_default(|group| group.topics()))
             }
         }
     }

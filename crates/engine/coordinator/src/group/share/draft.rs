@@ -93,7 +93,7 @@ impl Draft {
         let members: BTreeMap<Arc<str>, MemberSpec> = members.collect();
         let initialized = Arc::clone(&self.group.states);
         let partitions = |topic_id: &Uuid| {
-            initialized.initialized.get(topic_id).map(|of| of.partitions.clone()).unwrap_or_default()
+            initialized.initialized.get(topic_id).map_or_default(|of| of.partitions.clone())
         };
         for (member_id, partitions) in simple::assign(&members, &partitions) {
             if self.group.target.of(&member_id).is_none_or(|before| **before != partitions) {

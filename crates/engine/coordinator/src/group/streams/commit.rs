@@ -34,7 +34,7 @@ impl HardState {
         }
         // A commit may be in flight while the member learns its new epoch from a heartbeat.
         let is_owner = epoch < member.current.epoch && {
-            let readers = self.topology.as_ref().map(|topology| topology.readers()).unwrap_or_default();
+            let readers = self.topology.as_ref().map_or_default(|topology| topology.readers());
             commit
                 .partitions
                 .iter()

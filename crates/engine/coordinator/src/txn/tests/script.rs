@@ -229,8 +229,7 @@ impl Script {
                     .options
                     .get("ids")
                     .map(|ids| ids.split(',').map(|id| ProducerId(id.parse().unwrap())).collect())
-                    .map(std::sync::Arc::new)
-                    .unwrap_or_default(),
+                    .map_or_default(std::sync::Arc::new),
                 longer_than_ms: command.options.get("longer").map(|ms| ms.parse().unwrap()),
             }),
             other => panic!("what is {other}?"),

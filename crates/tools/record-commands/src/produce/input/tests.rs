@@ -55,7 +55,7 @@ fn shown(records: &[NewRecord]) -> Vec<String> {
         Some(bytes) => String::from_utf8(bytes.to_vec()).unwrap_or_else(|_| bytes.escape_ascii().to_string()),
     };
     let show = |record: &NewRecord| {
-        let time = record.timestamp.map(|ms| format!("@{ms}")).unwrap_or_default();
+        let time = record.timestamp.map_or_default(|ms| format!("@{ms}"));
         let headers: Vec<String> =
             record.headers.iter().map(|(name, value)| format!("+{name}:{}", text(value))).collect();
         format!("{}={}{time}{}", text(&record.key), text(&record.value), headers.concat())

@@ -200,7 +200,7 @@ pub(super) fn change(change: &Change) -> String {
         Change::TargetEpoch(None) => "no assignment".to_owned(),
         Change::Member(member_id, Some(info)) => {
             let Subscription { topics, pattern } = &*info.subscription;
-            let pattern = pattern.as_ref().map(|pattern| format!(" pattern {pattern}")).unwrap_or_default();
+            let pattern = pattern.as_ref().map_or_default(|pattern| format!(" pattern {pattern}"));
             let classic = if info.classic.is_some() { " classic" } else { "" };
             of(member_id, format!("wants {topics:?}{pattern}{classic}"))
         }

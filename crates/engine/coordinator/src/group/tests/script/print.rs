@@ -107,8 +107,7 @@ fn join(joined: &JoinGroupResponse) -> String {
         .members
         .iter()
         .map(|member| {
-            let instance =
-                member.group_instance_id.as_deref().map(|id| format!("({id})")).unwrap_or_default();
+            let instance = member.group_instance_id.as_deref().map_or_default(|id| format!("({id})"));
             format!("{}{instance}:{}", short(&member.member_id), text(&member.metadata))
         })
         .collect();
@@ -131,7 +130,7 @@ pub(super) fn logged(logged: &Logged) -> String {
             return format!("{} of producer {producer_id}", if *is_commit { "commit" } else { "abort" });
         }
     };
-    let pending = producer.map(|(id, _)| format!(" pending of producer {id}")).unwrap_or_default();
+    let pending = producer.map_or_default(|(id, _)| format!(" pending of producer {id}"));
     match records::decode(&record.key, record.value.as_deref()).unwrap() {
         GroupRecord::Group { group_id, value: Some(value) } => format!("{group_id}: {}", group(&value)),
         GroupRecord::Group { group_id, value: None } => format!("tombstone of {group_id}"),
@@ -159,8 +158,7 @@ fn group(value: &GroupMetadataValue) -> String {
         .members
         .iter()
         .map(|member| {
-            let instance =
-                member.group_instance_id.as_deref().map(|id| format!("({id})")).unwrap_or_default();
+            let instance = member.group_instance_id.as_deref().map_or_default(|id| format!("({id})"));
             let (subscription, assignment) = (text(&member.subscription), text(&member.assignment));
             format!("{}{instance}:{subscription}→{assignment:?}", short(&member.member_id))
         })

@@ -132,7 +132,7 @@ pub(super) fn heartbeat(heartbeat: &ShareHeartbeat) -> Vec<String> {
 
 fn asks(states: &InitializeStates) -> String {
     let states_asked = states.partitions.iter().map(|state| {
-        let at = state.start_offset.map(|offset| format!("@{offset}")).unwrap_or_default();
+        let at = state.start_offset.map_or_default(|offset| format!("@{offset}"));
         format!("{}-{}{at}", topic_name(state.topic_id), state.partition)
     });
     format!("asks for states {} of epoch {}", states_asked.collect::<Vec<_>>().join(" "), states.state_epoch)

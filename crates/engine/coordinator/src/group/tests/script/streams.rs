@@ -281,7 +281,7 @@ pub(super) fn describe(group: &DescribedGroup) -> Vec<String> {
 /// `0_1`, or `copy 0_1`, with the epoch if there is one.
 fn shown<'a>(role: &str, tasks: impl IntoIterator<Item = (&'a Task, Option<i32>)>) -> Vec<String> {
     let task = |(task, epoch): (&Task, Option<i32>)| {
-        let epoch = epoch.map(|epoch| format!("@{epoch}")).unwrap_or_default();
+        let epoch = epoch.map_or_default(|epoch| format!("@{epoch}"));
         format!("{role}{}_{}{epoch}", task.subtopology, task.partition)
     };
     tasks.into_iter().map(task).collect()
