@@ -9,6 +9,9 @@
 set -euo pipefail
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 cache=${OTTLA_CACHE:-$HOME/.cache/ottla}
+# pyenv reads .python-version from the working directory. lz4 and PyIceberg have no builds for a later Python.
+cd "$here/.."
+python=python$(< .python-version)
 mode=${1:-}
 case $mode in '' | --install | --missing) ;; *) echo "usage: tests/install.sh [--install | --missing]" >&2; exit 2 ;; esac
 
@@ -17,13 +20,13 @@ helm=kubernetes-helm=4.2.0
 # For the two copies of librdkafka, which take five times as long to compile with its default flags.
 unoptimized='-O0 -g0'
 
-# REQUIREMENT:COMMAND:DEBIAN_PACKAGE. Tests name the requirements in `#[ignore = "tier 2: needs ..."]`. Debian's Go is too old.
+# REQUIREMENT:COMMAND:DEBIAN_PACKAGE. Tests name the requirements in `#[ignore = "tier 2: needs ..."]`. Debian's Go, Java, Node.js and Python are too old.
 programs=(
   chromium:chromium:chromium curl:curl:curl go:go: kcat:kcat:kcat nginx:nginx:nginx openssl:openssl:openssl
-  java:javac:openjdk-17-jdk-headless java:mvn:maven java:unzip:unzip
+  java:javac: java:mvn: java:unzip:unzip
   kerberos:/usr/sbin/krb5kdc:krb5-kdc kerberos:/usr/sbin/kadmin.local:krb5-admin-server kerberos:kinit:krb5-user
-  node:node:nodejs node:npm:npm node:make:make node:g++:g++
-  prometheus:promtool:prometheus python:python3:python3 rdkafka:make:make rdkafka:g++:g++ shellcheck:shellcheck:shellcheck
+  node:node: node:npm: node:make:make node:g++:g++
+  prometheus:promtool:prometheus rdkafka:make:make rdkafka:g++:g++ shellcheck:shellcheck:shellcheck
 )
 # Only root can run the container and fault tests.
 [ "$(id -u)" != 0 ] || programs+=(
@@ -41,7 +44,7 @@ find_missing() {
     IFS=: read -r requirement program package <<< "$entry"
     command -v "$program" > /dev/null || lacks "$requirement" "$package"
   done
-  python3 -c 'import venv, ensurepip' 2> /dev/null || lacks python python3-venv
+  "$python" -c 'import venv, ensurepip' 2> /dev/null || lacks python ''
   compgen -G '/usr/lib/*/faketime/libfaketimeMT.so.1' > /dev/null || compgen -G '/usr/lib*/faketime/libfaketimeMT.so.1' > /dev/null ||
     lacks faketime libfaketime
   compgen -G '/usr/lib/*/sasl2/libgssapiv2.so*' > /dev/null || compgen -G '/usr/lib*/sasl2/libgssapiv2.so*' > /dev/null ||
@@ -91,7 +94,7 @@ install_python_packages() { # LIST DIRECTORY
   ! cmp -s "$1" "$2/requirements.txt" || return 0
   echo "installing Python packages into $2"
   rm -rf "$2"
-  python3 -m venv "$2"
+  "$python" -m venv "$2"
   "$2/bin/pip" install -q --disable-pip-version-check --only-binary :all: -r "$1"
   cp "$1" "$2/requirements.txt"
 }
@@ -133,7 +136,7 @@ build_rust_clients() {
 
 install_kafka() {
   "$here/kafka/setup.sh" > /dev/null
-  "$here/kafka/setup.sh" 4.3.1 > /dev/null # The newest version for which Connect's connectors are published.
+  "$here/kafka/setup.sh" 4.3.1 > /dev/null # To open an exported directory with an older release.
   "$here/kafka-tests/setup.sh"
   # Here, because two Maven processes must not fill the local repository at once.
   install_junit_libraries
@@ -167,7 +170,10 @@ if [ ${#packages[@]} -gt 0 ] && [[ $mode = --install || ${CI:-} = true ]]; then
   find_missing
 fi
 [ ${#packages[@]} = 0 ] || printf 'Missing Debian packages: %s\nInstall them yourself, or pass --install.\n' "${packages[*]}"
-has go || echo "Missing: Go 1.26 or newer (https://go.dev/dl)"
+has go || echo "Missing: Go 1.27 or newer"
+has java || echo "Missing: JDK 25 or newer, or Maven 3.10 or newer"
+has node || echo "Missing: Node.js 26 or newer"
+has python || echo "Missing: $python"
 [[ ${#missing[@]} = 0 || ${CI:-} != true ]] || { echo "tests/install.sh: CI must not skip tests for a missing tool" >&2; exit 1; }
 
 # Independent installations run in parallel, so that downloads overlap with compilation.

@@ -213,7 +213,7 @@ impl Process {
         let file = directory.join(format!("{name}.properties"));
         std::fs::write(&file, settings).unwrap();
         let log = std::fs::File::create(directory.join(format!("{name}.log"))).unwrap();
-        let program = Tool::connect_member(name).env("KAFKA_OPTS", &java_tmpdir(directory));
+        let program = Tool::kafka_member(name).env("KAFKA_OPTS", &java_tmpdir(directory));
         Self { child: program.arg(file).spawn_logging(log) }
     }
 }

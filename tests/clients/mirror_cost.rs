@@ -85,7 +85,7 @@ fn a_backlog_beside_mirror_maker() {
     );
     std::fs::write(&file, settings).unwrap();
     let program =
-        Tool::connect_member("connect-mirror-maker").arg(file.path()).env("KAFKA_HEAP_OPTS", "-Xmx1g");
+        Tool::kafka_member("connect-mirror-maker").arg(file.path()).env("KAFKA_HEAP_OPTS", "-Xmx1g");
     let mirror_maker = program.spawn_logging(tempfile::tempfile().unwrap());
     let (pid, mirror_maker) = (mirror_maker.id(), Running(Some(mirror_maker)));
     let theirs = time_copy(&target, "a.t", &[target.pid(), pid]);

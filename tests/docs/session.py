@@ -76,7 +76,7 @@ class Terminal:
     def output(self) -> str:
         return self.log.read_text(encoding="utf-8", errors="replace")
 
-    def expect(self, text: str) -> "Terminal":
+    def expect(self, text: str) -> Terminal:
         """Waits until the output contains `text`. Fails if the process exits first."""
         wait_for(lambda: text in self.output() or self.process.poll() is not None, lambda: f"{text!r} in {self.log}")
         if text not in self.output():

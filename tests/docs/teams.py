@@ -160,7 +160,7 @@ def team_applications(s: Session) -> None:
     """Runs foreign-key joins in Kafka Streams, and writes their results to a file with a sink of Kafka Connect."""
     with Provider() as provider:
         follow_recipe(s, provider)
-        (s.directory / "kafka").symlink_to(CACHE / "kafka-4.3.1")  # The newest release whose connectors are published.
+        (s.directory / "kafka").symlink_to(max(CACHE.glob("kafka-[0-9]*/lib")).parent)
         s.run("ottla topic create pay.customers pay.enriched")
         s.run("ottla produce pay.customers --key c1 --value Ada; ottla produce pay.orders --key o1 --value c1")
         write(s, "streams.properties", *JAVA_CLIENT, block(APPLICATIONS, "application.id").text, "state.dir=state")

@@ -25,7 +25,7 @@ SHARED_SECTION_USES_MIN = 10
 class Command:
     name: str
     help: str
-    subcommands: dict[str, "Command"]
+    subcommands: dict[str, Command]
 
     def accepts(self, flag: str) -> bool:
         """Returns whether the help lists `flag` as an option or an alias. A mention in an example does not count."""
@@ -33,7 +33,7 @@ class Command:
         aliases = re.findall(r"\[alias(?:es)?:\s([^\]]*)\]", self.help)
         return flag in re.findall(r"--?[\w-]+", " ".join(declarations + aliases))
 
-    def walk(self) -> Iterator["Command"]:
+    def walk(self) -> Iterator[Command]:
         yield self
         for subcommand in self.subcommands.values():
             yield from subcommand.walk()

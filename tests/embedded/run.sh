@@ -18,7 +18,7 @@ test_python() {
   local wheel licences
   wheel=$(WHEEL_COMPRESSION=0 "$root/docker/packaging/python/build.sh" bin/ottla dist)
   rm bin/ottla
-  python3 -m venv --without-pip venv
+  "$cache/venv/bin/python" -m venv --without-pip venv
   "$cache/venv/bin/pip" --python venv/bin/python install -q --disable-pip-version-check --no-index --no-compile "$wheel"
   # Makes pytest and the clients importable.
   echo "$cache"/venv/lib/python*/site-packages > "$(echo venv/lib/python*/site-packages)/clients.pth"
@@ -26,7 +26,7 @@ test_python() {
   "$root/tests/packaging/notices.sh" "$licences"
   cp "$here"/python/*.py .
   ln -s "$root/docker/packaging/python/build_wheel.py" .
-  PYTHONPATH=$root python3 -B -c 'from tests.docs.pages import find_block; print(find_block("embedded.md#python", "def test").text)' > test_manual.py
+  PYTHONPATH=$root venv/bin/python -B -c 'from tests.docs.pages import find_block; print(find_block("embedded.md#python", "def test").text)' > test_manual.py
   PATH=$work/venv/bin:$PATH python -B -m pytest -q test_*.py
 }
 
@@ -56,10 +56,14 @@ test_node() { prepare_node; node --test ottla.test.mjs; }
 
 # Uses the libraries that install.sh has built for the other Rust clients.
 compile_rust() { # COMPILER, OPTION...
-  local libraries=$cache/rust/debug/deps crate externs=()
-  # shellcheck disable=SC2012 # The names are Cargo's.
-  for crate in rdkafka serde_json; do externs+=(--extern "$crate=$(ls -t "$libraries/lib$crate"-*.rlib | head -n 1)"); done
-  "$@" --edition 2024 --test -L "dependency=$libraries" "${externs[@]}" "$recipes/ottla.rs"
+  local libraries=$cache/rust/debug/build crate library directory options=()
+  for crate in rdkafka serde_json; do
+    # shellcheck disable=SC2012 # The names are Cargo's.
+    library=$(ls -t "$libraries/$crate"/*/out/*.rlib | head -n 1)
+    options+=(--extern "$crate=$library" --extern "$crate=${library%.rlib}.rmeta")
+  done
+  for directory in "$libraries"/*/*/out; do options+=(-L "dependency=$directory"); done
+  "$@" --edition 2024 --test "${options[@]}" "$recipes/ottla.rs"
 }
 test_rust() { compile_rust rustc -o recipe; ./recipe; }
 

@@ -14,7 +14,7 @@ from typing import Any
 
 from confluent_kafka import Consumer, KafkaException, Message, Producer
 
-from ..support.nodes import OTTLA, ROOT, Cluster, until
+from ..support.nodes import OTTLA, Cluster, kafka_home, until
 
 TIMEOUT_S = 420
 # Records of this age make a group far behind as soon as it is overdue.
@@ -128,11 +128,9 @@ class Stage:
         """Runs one of Kafka's scripts, or else a role of Applications.java."""
         script, *arguments = command or ("kafka-run-class.sh", Path(__file__).with_name("Applications.java"), self.cluster.bootstrap, name)
         environment = os.environ | {"KAFKA_HEAP_OPTS": "-Xmx512m", "KAFKA_JVM_PERFORMANCE_OPTS": "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC"}
-        # Connect's file connector is not published for a later release.
-        home = Path(subprocess.check_output([ROOT / "tests/kafka/setup.sh", *(["4.3.1"] if command else [])], text=True).strip())
         with open(self.cluster.dir / f"{name}.log", "ab") as log:
             # The application ends with this program, even if that is killed.
-            launcher: list[str | Path] = ["setpriv", "--pdeathsig", "KILL", home / "bin" / script]
+            launcher: list[str | Path] = ["setpriv", "--pdeathsig", "KILL", kafka_home() / "bin" / script]
             process = subprocess.Popen([*launcher, *arguments], cwd=self.cluster.dir, env=environment, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
         try:
             yield process

@@ -6,7 +6,7 @@
 #
 # OTTLA_CACHE chooses where (default: ~/.cache/ottla). A folder that was made by this very script and pom.xml is
 # left as it is; another one is replaced in one step, so that runs at the same time do not disturb each other.
-# Needs: java 17 or newer, mvn. Takes about ten seconds and 150 MB.
+# Needs: JDK 25, Maven 3.10. Takes about ten seconds and 150 MB.
 set -euo pipefail
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 version=${1:-4.4.0}
@@ -16,7 +16,7 @@ stamp=$(cat "${BASH_SOURCE[0]}" "$here/pom.xml" | sha256sum | cut -d' ' -f1)
 is_complete() { [ "$(cat "$final/complete" 2>/dev/null)" = "$stamp" ]; }
 if is_complete; then echo "$final"; exit 0; fi
 for tool in java mvn; do
-  command -v $tool >/dev/null || { echo "setup.sh: needs $tool (Debian: openjdk-17-jdk-headless, maven)" >&2; exit 1; }
+  command -v $tool >/dev/null || { echo "setup.sh: needs $tool" >&2; exit 1; }
 done
 mkdir -p "$cache"
 exec 9> "$cache/kafka-$version.lock"; flock 9
@@ -24,8 +24,7 @@ if is_complete; then echo "$final"; exit 0; fi
 home=$cache/kafka-$version.making
 rm -rf "$home"; mkdir -p "$home/bin" "$home/config" "$home/build"
 cp "$here/pom.xml" "$home/build/pom.xml"
-plugins=; [ "$version" = 4.4.0 ] || plugins=-Dplugins.version=$version
-(cd "$home/build" && mvn -q -B -Dkafka.version="$version" $plugins dependency:copy-dependencies -DincludeScope=runtime -DoutputDirectory="$home/lib" >&2)
+(cd "$home/build" && mvn -q -B -Dkafka.version="$version" dependency:copy-dependencies -DincludeScope=runtime -DoutputDirectory="$home/lib" >&2)
 rm -rf "$home/build"
 
 cat > "$home/config/log4j2.yaml" <<'YAML'
@@ -46,7 +45,7 @@ cat > "$home/bin/kafka-run-class.sh" <<'SH'
 #!/usr/bin/env bash
 home=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 archive=$home/config/tools.jsa # shared class data, see setup.sh; a JVM that cannot use it goes on without
-exec java ${KAFKA_HEAP_OPTS:--Xmx256m} \
+exec java ${KAFKA_HEAP_OPTS:--Xmx256m} --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow \
   ${KAFKA_JVM_PERFORMANCE_OPTS:--XX:+UseSerialGC -XX:TieredStopAtLevel=1 -Xshare:auto -XX:SharedArchiveFile=$archive -Xlog:cds=off -Xlog:class+path=off} \
   -Djava.awt.headless=true -Dlog4j2.configurationFile="${KAFKA_LOG4J_CONFIG:-$home/config/log4j2.yaml}" \
   ${KAFKA_OPTS:-} -cp "$home/lib/*${CLASSPATH:+:$CLASSPATH}" "$@"
@@ -117,8 +116,9 @@ trace format kafka-storage format -t b3R0bGEtb3JhY2xlLTE5MQ -c "$lists/server.pr
 trace broker kafka-server-start "$lists/server.properties" & # ends when it is told to, or after 20 s
 for _ in {1..200}; do grep -qs '^kafka/server/metadata/BrokerMetadataPublisher' "$lists/broker.classes" && break; sleep 0.1; done
 sleep 2; pkill -f "kafka.Kafka $lists/server.properties" || true; wait
-sort -u "$lists"/*.classes > "$lists/all"
-java -XX:+UseSerialGC -Xshare:dump -XX:SharedClassListFile="$lists/all" -XX:SharedArchiveFile="$final/config/tools.jsa" -cp "$final/lib/*" > "$lists/log" 2>&1 || cat "$lists/log" >&2
+# Each list numbers its classes by itself, and its @cp lines depend on its order.
+sed -E '/^@cp | source: /d; s/ id: [0-9]+$//' "$lists"/*.classes | sort -u > "$lists/all"
+java --enable-native-access=ALL-UNNAMED -XX:+UseSerialGC -Xshare:dump -XX:SharedClassListFile="$lists/all" -XX:SharedArchiveFile="$final/config/tools.jsa" -cp "$final/lib/*" > "$lists/log" 2>&1 || cat "$lists/log" >&2
 rm -rf "$lists"
 echo "$stamp" > "$final/complete"
 echo "$final"

@@ -14,7 +14,7 @@ prepare() {
   fi
   pins=$root/tests/clients/requirements.txt
   if ! cmp -s "$pins" "$cache/venv/requirements.txt"; then
-    python3 -m venv --clear "$cache/venv"
+    (cd "$root" && "python$(< .python-version)" -m venv --clear "$cache/venv")
     "$cache/venv/bin/pip" install -q --disable-pip-version-check --only-binary :all: -c "$pins" confluent-kafka cryptography docker
     cp "$pins" "$cache/venv/requirements.txt"
   fi

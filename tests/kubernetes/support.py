@@ -6,14 +6,12 @@ import time
 import traceback
 from collections.abc import Callable
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 ROOT = Path(__file__).resolve().parents[2]
 TIMEOUT_SECONDS = 600
 
 Json = dict[str, Any]
-T = TypeVar("T")
-
 _failures: list[str] = []
 
 
@@ -82,7 +80,7 @@ def raise_background_failure() -> None:
         raise RuntimeError(f"a background thread failed:\n{_failures[0]}")
 
 
-def until(what: str, condition: Callable[[], T | None], pause_seconds: float = 0.3) -> T:
+def until[T](what: str, condition: Callable[[], T | None], pause_seconds: float = 0.3) -> T:
     """Returns the first true value of `condition`."""
     deadline = time.monotonic() + TIMEOUT_SECONDS
     while not (value := condition()):

@@ -11,7 +11,7 @@ names=(flink spark spring debezium embedded)
 die() { echo "$*" >&2; exit 2; }
 
 install_python_packages() { # REQUIREMENTS
-  [ -x "$cache/venv/bin/pip" ] || python3 -m venv "$cache/venv"
+  [ -x "$cache/venv/bin/pip" ] || (cd "$root" && "python$(< .python-version)" -m venv "$cache/venv")
   "$cache/venv/bin/pip" install -q --disable-pip-version-check --no-compile -r "$1"
 }
 
@@ -76,7 +76,7 @@ run_embedded() {
 
 [ $# = 0 ] || [[ " ${names[*]} " = *" $1 "* ]] || die "unknown test '$1'; choose one of: ${names[*]}"
 for tool in javac mvn python3; do
-  command -v $tool > /dev/null || die "$tool not found (Debian: openjdk-17-jdk-headless maven python3-venv)"
+  command -v $tool > /dev/null || die "$tool not found"
 done
 if [ -z "${OTTLA_BIN:-}" ]; then
   cargo build --locked --manifest-path "$root/Cargo.toml" -p ottla

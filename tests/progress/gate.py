@@ -3,12 +3,9 @@
 import contextlib
 import threading
 from collections.abc import Callable, Iterator
-from typing import Generic, TypeVar
-
-T = TypeVar("T")
 
 
-class Gate(Generic[T]):
+class Gate[T]:
     def __init__(self) -> None:
         self.changed = threading.Condition()
         self.selects: Callable[[T], bool] = lambda _: False

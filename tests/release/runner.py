@@ -24,7 +24,7 @@ class Step:
     """A Bash script. Its environment has CODE_HASH."""
     success: str = ""
     """A pattern that the output must have, for a command that can succeed without testing anything."""
-    needs: "Step | None" = None
+    needs: Step | None = None
     """An earlier step that must have passed. Choosing this step chooses that one too."""
 
     def is_named(self, name: str) -> bool:

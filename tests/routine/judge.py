@@ -51,7 +51,7 @@ class Judge(ExitStack):
                 each.observations.problems["stalled", f"when {state}: partitions {behind}"] += 1
             each.is_stalled = bool(behind)
 
-    def watch(self, name: str, operation: Callable[["Judge"], None]) -> None:
+    def watch(self, name: str, operation: Callable[[Judge], None]) -> None:
         print(f"== {name}", flush=True)
         self.operation = name
         try:

@@ -130,12 +130,6 @@ impl Tool {
         Self::member(&kafka_home().join("bin").join(format!("{name}.sh")))
     }
 
-    /// A long-running Kafka Connect program, with the newest available connectors.
-    #[must_use]
-    pub fn connect_member(name: &str) -> Self {
-        Self::older_kafka_member(name)
-    }
-
     /// A long-running program of Apache Kafka 4.3.1.
     #[must_use]
     pub fn older_kafka_member(name: &str) -> Self {

@@ -14,7 +14,7 @@ import time
 import traceback
 from collections.abc import Callable, Mapping
 from pathlib import Path
-from typing import NoReturn, Self, TypeVar
+from typing import NoReturn, Self
 
 from confluent_kafka import (
     OFFSET_BEGINNING,
@@ -32,10 +32,8 @@ OTTLA = os.environ.get("OTTLA_BIN", str(ROOT / "target/debug/ottla"))
 IS_KAFKA = os.environ.get("SUBJECT") == "kafka"
 KAFKA_CLUSTER_ID = "b3R0bGEtYmxhY2stYm94LQ"
 
-T = TypeVar("T")
 
-
-def until(condition: Callable[[], T | None], seconds: float, what: str) -> T:
+def until[T](condition: Callable[[], T | None], seconds: float, what: str) -> T:
     """Polls until the condition returns a true value, and returns that value."""
     deadline = time.monotonic() + seconds
     while not (result := condition()):

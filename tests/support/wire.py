@@ -8,13 +8,11 @@ import struct
 import time
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
-from typing import Any, TypeVar
+from typing import Any
 
 import crc32c
 
 Address = tuple[str, int]
-T = TypeVar("T")
-
 PRODUCE, METADATA, CREATE_TOPICS, DESCRIBE_QUORUM = 0, 3, 19, 55
 PRODUCE_VERSION = 7
 TOPIC_ALREADY_EXISTS = 36
@@ -48,7 +46,7 @@ class Response:
         length = max(self.take("h")[0], 0)
         return bytes(self.take(f"{length}s")[0]).decode()
 
-    def array(self, item: Callable[[], T]) -> list[T]:
+    def array[T](self, item: Callable[[], T]) -> list[T]:
         return [item() for _ in range(self.take("i")[0])]
 
     def nodes(self) -> list[int]:

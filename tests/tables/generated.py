@@ -66,7 +66,7 @@ LEAVES = [
 class Type:
     kind: str  # leaf, struct, list or map
     leaf: Leaf = field(default_factory=lambda: LEAVES[0])
-    children: list["Type"] = field(default_factory=list)
+    children: list[Type] = field(default_factory=list)
 
 
 def random_struct(rng: random.Random, format: str, depth: int = 0) -> Type:

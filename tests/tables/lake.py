@@ -62,7 +62,7 @@ class Lake(Cluster):
     def rows(self, table: str, condition: str = "true") -> list[Row]:
         """Returns the rows in the order of the topic. Both readers must agree on them."""
         first = self.catalog().load_table(f"ottla.{table}").scan(row_filter=condition).to_arrow()
-        second: Any = self.duckdb().execute(f"SELECT * FROM lake.ottla.{table} WHERE {condition}").to_arrow_table()
+        second: Any = self.duckdb().sql(f"SELECT * FROM lake.ottla.{table} WHERE {condition}").to_arrow_table()
         rows = [sorted(plain(each.to_pylist(maps_as_pydicts="strict")), key=place) for each in (first, second)]
         projected = [[as_pyiceberg(row, pyarrow.struct(first.schema)) for row in each] for each in rows]
         assert_same(projected[0], projected[1], f"PyIceberg and DuckDB on {table} where {condition}")

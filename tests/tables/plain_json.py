@@ -23,10 +23,10 @@ NUMBERS = [
     ["amount", "(j->>'amount')::double"],
     ["price", "(j->>'price')::decimal(12,2)"],
     ["customer.score", "(j->>'$.customer.score')::double"],
-    ["list_sum(list_transform(lines, x -> x.weight))", "list_sum((j->>'$.lines[*].weight')::double[])"],
+    ["list_sum(list_transform(lines, lambda x: x.weight))", "list_sum((j->>'$.lines[*].weight')::double[])"],
     ["list_sum(map_values(stock))", "list_sum((j->>'$.stock.*')::double[])"],
     ["cardinality(by_user)", "len(json_keys(nullif(j->'by_user', 'null')))"],
-    ["list_sum(list_transform(map_values(by_user), x -> x.visits))", "list_sum((j->>'$.by_user.*.visits')::double[])"],
+    ["list_sum(list_transform(map_values(by_user), lambda x: x.visits))", "list_sum((j->>'$.by_user.*.visits')::double[])"],
     ["id - 9007199254740000", "(j->>'id')::bigint - 9007199254740000"],
     *([f"epoch({name})", "(j->>'at_s')::bigint"] for name in ["any_unit", *(f"at_{unit}" for unit in UNITS)]),
     # The documented differences: NaN, an integer beyond 64 bits, and a value of another type than its column are in `_kafka_extra`.

@@ -222,9 +222,11 @@ def odd_values(lake: Lake) -> None:
     schema = {"properties": {"n": {"type": "integer"}, "x": {"type": "number"}, "s": {"type": "string"}}}
     head = b"\0" + lake.registry().register_schema("odd-value", Schema(json.dumps(schema), "JSON")).to_bytes(4)
     lake.registry().set_compatibility("odd-value", "NONE")
-    encode = avro(lake, "odd", record(("s", "string"), ("id", generated.logical("string", "uuid"))))
+    # The serializer refuses an invalid UUID, so this record is encoded by hand.
+    with_uuid = record(("s", "string"), ("id", generated.logical("string", "uuid")))
+    invalid_uuid = b"\0" + lake.registry().register_schema("odd-value", Schema(json.dumps(with_uuid), "AVRO")).to_bytes(4) + b"\x08avro\x08none"
     lake.ottla("topic", "create", "odd", "-n", "1")
-    values = [head + b'{"n": 1, "x": 1, "s": "old"}', head + b'{"n": 18446744073709551615, "x": NaN, "s": "new"}', encode({"s": "avro", "id": "none"})]
+    values = [head + b'{"n": 1, "x": 1, "s": "old"}', head + b'{"n": 18446744073709551615, "x": NaN, "s": "new"}', invalid_uuid]
     write(lake, "odd", values, key=["a", "a", "b"])
     lake.ottla("table", "enable", "odd", "mode=upsert")
     found = [(row["s"], row["_kafka_extra"]) for row in lake.flushed_rows("odd")]

@@ -48,10 +48,10 @@ class SharedCluster(Cluster):
     def for_clients(self) -> str:
         return ",".join(f"127.0.0.1:{self.client_ports[node]}" for node in self.brokers)
 
-    def admin(self) -> "Shell":
+    def admin(self) -> Shell:
         return Shell(self, ["-b", self.bootstrap])
 
-    def with_token(self, token: str) -> "Shell":
+    def with_token(self, token: str) -> Shell:
         file = self.dir / f"token-{hash(token)}"
         file.write_text(token)
         return Shell(self, ["-b", self.for_clients, *OAUTH, "-X", f"sasl.oauthbearer.token.endpoint.url=file:{file}"])

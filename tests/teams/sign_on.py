@@ -40,7 +40,7 @@ class Browser:
         (callback,) = request("127.0.0.1", provider.server_port, location.removeprefix(provider.url), {}).header("location")
         return callback.removeprefix(ORIGIN)
 
-    def sign_on(self, provider: Provider, user: str) -> "Browser":
+    def sign_on(self, provider: Provider, user: str) -> Browser:
         """The second broker takes the callback, and so owns the session."""
         response = self.ask(1, self.visit_provider(provider, user))
         assert response.status == 200 and 'content="0; url=/topics"' in response.text, response

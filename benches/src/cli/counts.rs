@@ -118,7 +118,7 @@ fn measure(cluster: &ClusterServers, topic: &str, options: &str) -> anyhow::Resu
     let mut threads = WorkByThread::new();
     for (pid, before) in pids.iter().zip(threads_before) {
         for (id, thread) in proc_stat::threads(*pid)? {
-            let (sleeps, cpu) = before.get(&id).map(|before| (before.sleeps, before.cpu)).unwrap_or_default();
+            let (sleeps, cpu) = before.get(&id).map_or_default(|before| (before.sleeps, before.cpu));
             let work = threads.entry((*pid, thread_group(&thread.name))).or_default();
             work.sleeps += thread.sleeps.saturating_sub(sleeps);
             work.cpu += thread.cpu.saturating_sub(cpu);

@@ -207,7 +207,7 @@ impl Contest {
                 break;
             }
         }
-        let warm_up = kafka.map(|kafka| judge_warm_up(&warm_ups, &rounds, kafka)).unwrap_or_default();
+        let warm_up = kafka.map_or_default(|kafka| judge_warm_up(&warm_ups, &rounds, kafka));
         Ok(Outcome { warm_up, rounds })
     }
 }

@@ -10,6 +10,7 @@
   </licenses>
 
   <properties>
+    <!-- It runs in the user's tests, on any Java that JUnit and Spring support. -->
     <maven.compiler.release>17</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <!-- For reproducible builds. -->
@@ -18,7 +19,7 @@
     <build.root>${project.basedir}/target</build.root>
   </properties>
 
-  <!-- The user's own versions apply, and Spring is optional. -->
+  <!-- The user's own versions apply, and Spring is optional. These are the oldest that it is built for; the tests run the latest. -->
   <dependencies>
     <dependency><groupId>org.junit.jupiter</groupId><artifactId>junit-jupiter-api</artifactId><version>5.13.1</version><scope>provided</scope></dependency>
     <dependency><groupId>org.springframework</groupId><artifactId>spring-context</artifactId><version>6.2.12</version><scope>provided</scope></dependency>
@@ -46,7 +47,7 @@
           <compilerArgs><arg>-Xlint:all</arg><arg>-Xdoclint:all/protected</arg><arg>-Werror</arg></compilerArgs>
         </configuration>
       </plugin>
-      <plugin><artifactId>maven-surefire-plugin</artifactId><version>3.6.1</version></plugin>
+      <plugin><artifactId>maven-surefire-plugin</artifactId><version>3.7.0</version></plugin>
       <plugin>
         <artifactId>maven-jar-plugin</artifactId>
         <version>3.5.1</version>

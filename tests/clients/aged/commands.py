@@ -1,7 +1,6 @@
 """Builds the command lines that run a list of consumers."""
 
 import re
-import subprocess
 import sys
 from collections.abc import Callable, Iterator
 from functools import partial
@@ -81,5 +80,4 @@ def mirror_maker(broker: Broker, consumers: list[Consumer]) -> Iterator[Command]
             yield Command(kcat_words(broker, copy, EARLIEST, "%h %k %s\n"), partial(re.sub, "^offset=", f"record {consumer.name} {topic} "))
     for path, settings in files.items():
         path.write_text("".join(f"{key}={value}\n" for key, value in settings.items()))
-    home = Path(subprocess.check_output([ROOT / "tests/kafka/setup.sh", "4.3.1"], text=True).strip())
-    yield Command([home / "bin/connect-standalone.sh", *files])
+    yield Command([kafka_home() / "bin/connect-standalone.sh", *files])

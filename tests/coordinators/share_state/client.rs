@@ -34,7 +34,7 @@ pub(super) struct StateClient {
 fn checked(code: i16, message: Option<&Str>) -> Result<(), Refused> {
     match ErrorCode::from_code(code) {
         ErrorCode::None => Ok(()),
-        code => Err((code, message.map(ToString::to_string).unwrap_or_default())),
+        code => Err((code, message.map_or_default(ToString::to_string))),
     }
 }
 

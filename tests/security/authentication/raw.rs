@@ -28,7 +28,7 @@ fn token(client: &mut RawClient, token: &'static [u8]) -> (i16, String) {
         ..SaslAuthenticateRequest::default()
     };
     let answer = client.answer(&request, 2);
-    (answer.error_code, answer.error_message.map(|text| text.to_string()).unwrap_or_default())
+    (answer.error_code, answer.error_message.map_or_default(|text| text.to_string()))
 }
 
 pub(super) fn is_served(client: &mut RawClient) -> bool {

@@ -50,7 +50,7 @@ fn set_keystore(broker: SocketAddr, path: &str) -> (i16, String) {
     let request = requests::set_configs(ConfigResource::Broker, "1", &[keystore]);
     let mut client = RawClient::open(broker);
     let answer = client.answer(&request, 1).responses.remove(0);
-    (answer.error_code, answer.error_message.map(|text| text.to_string()).unwrap_or_default())
+    (answer.error_code, answer.error_message.map_or_default(|text| text.to_string()))
 }
 
 #[test]

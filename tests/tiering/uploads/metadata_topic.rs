@@ -37,7 +37,7 @@ fn with<'a>(wrong: (&'a str, &'a str)) -> Vec<(&'a str, &'a str)> {
 type Answer = (i16, String);
 
 fn message_text(message: Option<protocol::Str>) -> String {
-    message.map(|message| message.to_string()).unwrap_or_default()
+    message.map_or_default(|message| message.to_string())
 }
 
 /// Sets one setting, or removes it if `value` is `None`.

@@ -83,7 +83,9 @@ fn words(line: &str, rules: Rules) -> String {
     static EPOCH: LazyLock<Regex> = LazyLock::new(|| regex("( |\\t)Epoch: [0-9]+"));
     // The JVM lists the getters of the verifiable producer's events in no fixed order.
     static GETTERS: LazyLock<Regex> = LazyLock::new(|| {
-        regex(r#"("name":"producer_send_success".*,)("partition":[0-9]+),("topic":"[^"]*")"#)
+        regex(
+            r#"("name":"producer_send_success".*?)(?:(,"offset":-?[0-9]+)|(,"topic":"[^"]*")|(,"partition":[0-9]+)){3}"#,
+        )
     });
     static NUMBER: LazyLock<Regex> = LazyLock::new(|| regex("-?[0-9]+([.,][0-9]+)*(E-?[0-9]+)?|NaN"));
     static SPACES: LazyLock<Regex> = LazyLock::new(|| regex(" {2,}"));
@@ -102,7 +104,7 @@ fn words(line: &str, rules: Rules) -> String {
     let line = PORT.replace_all(&line, "127.0.0.1:{port}");
     let line = CLIENT.replace_all(&line, "${1}N");
     let line = EPOCH.replace_all(&line, "${1}Epoch: N");
-    let line = GETTERS.replace_all(&line, "${1}${3},${2}");
+    let line = GETTERS.replace_all(&line, "${1}${2}${3}${4}");
     let line = if rules.numbers { NUMBER.replace_all(&line, "N") } else { line };
     let line = if rules.columns { SPACES.replace_all(line.trim_end(), " ") } else { line };
     configs_in_order(&line)
@@ -184,6 +186,10 @@ fn ids_times_ports_and_paths_are_replaced() {
         "{bootstrap} 127.0.0.1 {port} ms=4712 {dir}/x {log}/y"
     );
     assert_eq!(shown("a\n\tat X.java\nb", rules), "a/b");
+    assert_eq!(
+        shown(r#"{"name":"producer_send_success","key":null,"partition":1,"offset":-1,"topic":"t"}"#, rules),
+        r#"{"name":"producer_send_success","key":null,"offset":-1,"topic":"t","partition":1}"#
+    );
     assert_eq!(
         shown("b   1\na 2.5", Rules { sorted: true, columns: true, numbers: true, ..rules }),
         "a N/b N"
