@@ -167,6 +167,7 @@ def test() -> bool:
     parser.add_argument("--seconds", type=int, default=900, help="from 840 on, half of the applications have current timestamps")
     parser.add_argument("--record", type=Path, help="write the evidence to this file, for `cargo test -p health replay`; needs a debug build")
     options = parser.parse_args()
+    print(f"seed {options.seed}")
     applications = generate(options.seed, options.applications, options.seconds)
     if options.record:
         os.environ["OTTLA_LOG"] = "info,groups::progress=trace"
