@@ -54,11 +54,13 @@ version_of() {
 }
 
 # libraries_of FILE: prints the paths of the shared libraries that it loads, below its sysroot. A static binary has none.
+# An image has no ld.so.cache, so only the loader's default directories count, and not the libgcc of a compiler in /opt.
 libraries_of() {
-  local sysroot
+  local sysroot loader
   sysroot=$(sysroot_of "$1") || return
   if [ -z "$sysroot" ]; then
-    ldd "$1" 2> /dev/null || true
+    loader=$(ldd "$1" 2> /dev/null | grep -oE '^\s*/[^ ]+' | tr -d '\t') || return 0
+    env -u LD_LIBRARY_PATH "$loader" --inhibit-cache --list "$1"
   elif readelf --program-headers "$1" | grep -q INTERP; then
     QEMU_SET_ENV=LD_TRACE_LOADED_OBJECTS=1 run_binary "$1"
   fi | { grep -oE '/[^ ]+' || true; }

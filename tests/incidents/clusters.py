@@ -16,7 +16,7 @@ class SecuredCluster(Cluster):
     def __init__(self) -> None:
         super().__init__(3)
         self.ports = [port for port in free_ports(12) if port not in self._ports]
-        self.openssl("req -x509 -newkey rsa:2048 -nodes -subj /CN=ca -keyout ca.key -out ca.pem -days 999")
+        self.openssl("req -x509 -newkey rsa:2048 -nodes -subj /CN=ca -keyout ca.key -out ca.pem -days 999 -addext keyUsage=critical,keyCertSign")
         (self.dir / "ca.conf").write_text("[ca]\ndefault_ca=it\n[it]\ndatabase=issued\nserial=serial\npolicy=any\nunique_subject=no\ncopy_extensions=copy\n[any]\ncommonName=supplied\n")
         (self.dir / "issued").touch()
         self.issue("broker", 400)

@@ -21,7 +21,7 @@ done
 
 key=(-newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes)
 {
-  openssl req -x509 "${key[@]}" -keyout ca.key -out ca.crt -subj /CN=ca
+  openssl req -x509 "${key[@]}" -keyout ca.key -out ca.crt -subj /CN=ca -addext keyUsage=critical,keyCertSign
   openssl req -x509 "${key[@]}" -keyout tls.key -out tls.crt -subj /O=system:masters/CN=admin -CA ca.crt -CAkey ca.key \
     -addext basicConstraints=CA:FALSE -addext "subjectAltName=IP:$address,IP:10.96.0.1,DNS:kubernetes.default.svc"
 } 2> /dev/null
