@@ -19,7 +19,7 @@ impl Certificates {
         std::fs::write(made.path("names"), "subjectAltName=DNS:localhost,IP:127.0.0.1\n").expect("a file");
         made.openssl(
             "req -x509 -days 2 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout ca.key -out ca.pem \
-                      -subj /CN=Test-Authority",
+                      -subj /CN=Test-Authority -addext keyUsage=critical,keyCertSign,cRLSign",
         );
         made
     }
