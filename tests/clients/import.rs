@@ -17,6 +17,13 @@ fn records(brokers: &str, topic: &str, more: &[&str]) -> Vec<String> {
     lines
 }
 
+/// Returns the state, start offset and lag of the share group `jobs`. The other columns exist only for Ottla.
+pub(super) fn share_position(brokers: &str) -> Vec<String> {
+    let described = Tool::ottla(brokers, &["share", "describe", "jobs"]).run().stdout;
+    let columns = described.lines().take(3).flat_map(|line| line.split_whitespace().take(3));
+    columns.map(str::to_owned).collect()
+}
+
 #[test]
 #[ignore = "tier 2: needs java"]
 fn a_kafka_cluster_is_copied_with_its_offsets() {
@@ -42,9 +49,10 @@ fn a_kafka_cluster_is_copied_with_its_offsets() {
     let offsets = Tool::ottla(&target, &["consume", "compacted", "-f", "%o "]).stdout();
     assert!(offsets.starts_with("0 5 6 "), "compaction has left gaps: {offsets}");
 
-    for what in [&["share", "describe", "jobs"], &["config", "get", "group:jobs"]] {
-        assert_eq!(Tool::ottla(&target, what).stdout(), Tool::ottla(&source, what).stdout(), "{what:?}");
-    }
+    assert!(share_position(&target).contains(&"half-0".to_owned()));
+    assert_eq!(share_position(&target), share_position(&source));
+    let settings = |brokers| Tool::ottla(brokers, &["config", "get", "group:jobs"]).stdout();
+    assert_eq!(settings(&target), settings(&source));
 
     // Follow mode copies new records and group offsets.
     let follower = Tool::ottla(&target, &[&import[..], &["--follow"]].concat()).spawn();

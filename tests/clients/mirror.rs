@@ -74,9 +74,9 @@ fn every_kind_of_log_is_mirrored_from_kafka_while_brokers_die() {
         });
         assert!(here == there && here.len() >= 80, "{here:#?}\n{there:#?}");
     }
-    let jobs = |brokers: &str| ottla(brokers, "share describe jobs").run().stdout;
     until("the share group has its offset", || {
-        jobs(&target).contains("half-0") && jobs(&target) == jobs(&source)
+        let position = super::import::share_position(&target);
+        position.contains(&"half-0".to_owned()) && position == super::import::share_position(&source)
     });
     ottla(&target, "mirror promote m").succeeds();
     assert_eq!(consume(&target, 7), "5\n6\n7\n8\n9\n10\n11\n");
