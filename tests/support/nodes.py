@@ -3,6 +3,7 @@
 The nodes run `OTTLA_BIN` (default: the debug build). With `SUBJECT=kafka` they run Apache Kafka with the same settings, as a control.
 """
 
+import faulthandler
 import os
 import shutil
 import signal
@@ -46,6 +47,8 @@ def until[T](condition: Callable[[], T | None], seconds: float, what: str) -> T:
 def run_and_exit(test: Callable[[], bool | None]) -> NoReturn:
     """Runs a test, and exits with 1 if it raises an exception or returns False. SIGTERM unwinds the test, so that it stops its nodes."""
     signal.signal(signal.SIGTERM, lambda *_: sys.exit("terminated"))
+    # Shows where a test that timed out was stuck, even if a thread holds the interpreter's lock.
+    faulthandler.register(signal.SIGTERM, chain=True)
     has_passed = False
     try:
         has_passed = test() is not False
