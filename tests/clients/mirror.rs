@@ -15,7 +15,7 @@ use tests::proxy::{Link, Proxy, UNIDENTIFIED};
 use tests::tool::Tool;
 use tests::wait::{until, within};
 
-use super::import::{TOPICS, consume, fill};
+use super::import::{TOPICS, consume, fill, share_position};
 use super::members::Members;
 
 const PATIENCE: Duration = Duration::from_secs(120);
@@ -75,8 +75,8 @@ fn every_kind_of_log_is_mirrored_from_kafka_while_brokers_die() {
         assert!(here == there && here.len() >= 80, "{here:#?}\n{there:#?}");
     }
     until("the share group has its offset", || {
-        let position = super::import::share_position(&target);
-        position.contains(&"half-0".to_owned()) && position == super::import::share_position(&source)
+        let position = share_position(&target);
+        position.contains(&"half-0".to_owned()) && position == share_position(&source)
     });
     ottla(&target, "mirror promote m").succeeds();
     assert_eq!(consume(&target, 7), "5\n6\n7\n8\n9\n10\n11\n");
