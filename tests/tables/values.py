@@ -226,7 +226,7 @@ def odd_values(lake: Lake) -> None:
     with_uuid = record(("s", "string"), ("id", generated.logical("string", "uuid")))
     invalid_uuid = b"\0" + lake.registry().register_schema("odd-value", Schema(json.dumps(with_uuid), "AVRO")).to_bytes(4) + b"\x08avro\x08none"
     lake.ottla("topic", "create", "odd", "-n", "1")
-    values = [head + b'{"n": 1, "x": 1, "s": "old"}', head + b'{"n": 18446744073709551615, "x": NaN, "s": "new"}', invalid_uuid]
+    values: list[bytes | None] = [head + b'{"n": 1, "x": 1, "s": "old"}', head + b'{"n": 18446744073709551615, "x": NaN, "s": "new"}', invalid_uuid]
     write(lake, "odd", values, key=["a", "a", "b"])
     lake.ottla("table", "enable", "odd", "mode=upsert")
     found = [(row["s"], row["_kafka_extra"]) for row in lake.flushed_rows("odd")]
