@@ -180,7 +180,7 @@ pub(super) fn run(args: HealthArgs) -> ExitCode {
             }
         }
     });
-    // The exit code is the verdict, even if nobody reads the output.
+    // The exit code reports the result of the check, even if writing to stdout fails.
     match checked {
         Ok(message) => {
             let _ = answer(&format!("{}\n", redact_urls(&message)));
