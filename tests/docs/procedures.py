@@ -5,18 +5,16 @@ A plain string is a step that the page describes in prose, test data, or a check
 """
 
 import csv
-import os
 import re
 import shlex
 import shutil
 import sys
-from pathlib import Path
 
 from tests.docs.pages import ROOT
 from tests.docs.pages import find_block as block
 from tests.docs.session import READY, Session, Terminal
+from tests.support.nodes import kafka_home
 
-CACHE = Path(os.environ.get("OTTLA_CACHE", Path.home() / ".cache/ottla"))
 NODES = (1, 2, 3)
 REPLACE_DISK = "replacement.md#replace-a-disk"
 SECURED = "security.md#three-brokers"
@@ -52,7 +50,7 @@ def quickstart(s: Session) -> None:
     for language, name in {"python": "hello.py", "java": "Hello.java", "go": "main.go"}.items():
         (s.directory / name).write_text(s.localize(block(f"quickstart.md#{language}").text), encoding="utf-8")
     # The clients are those that tests/install.sh has installed, so nothing is downloaded.
-    (s.directory / "libs").symlink_to(max(CACHE.glob("kafka-[0-9]*/lib")))
+    (s.directory / "libs").symlink_to(kafka_home() / "lib")
     for name in ("go.mod", "go.sum"):
         shutil.copy(ROOT / "tests/clients/members/go" / name, s.directory)
     programs = {

@@ -6,8 +6,9 @@ import shlex
 
 from tests.docs.pages import ROOT
 from tests.docs.pages import find_block as block
-from tests.docs.procedures import CACHE, NODES, SECURED, configure_secured_nodes
+from tests.docs.procedures import NODES, SECURED, configure_secured_nodes
 from tests.docs.session import Failure, Session
+from tests.support.nodes import kafka_home
 from tests.teams.provider import Provider
 from tests.teams.shared import request
 
@@ -160,7 +161,7 @@ def team_applications(s: Session) -> None:
     """Runs foreign-key joins in Kafka Streams, and writes their results to a file with a sink of Kafka Connect."""
     with Provider() as provider:
         follow_recipe(s, provider)
-        (s.directory / "kafka").symlink_to(max(CACHE.glob("kafka-[0-9]*/lib")).parent)
+        (s.directory / "kafka").symlink_to(kafka_home())
         s.run("ottla topic create pay.customers pay.enriched")
         s.run("ottla produce pay.customers --key c1 --value Ada; ottla produce pay.orders --key o1 --value c1")
         write(s, "streams.properties", *JAVA_CLIENT, block(APPLICATIONS, "application.id").text, "state.dir=state")

@@ -5,9 +5,9 @@ import re
 from pathlib import Path
 
 from tests.docs.pages import ROOT
-from tests.docs.procedures import CACHE
 from tests.docs.session import Failure, Session
 from tests.docs.usage import Command
+from tests.support.nodes import kafka_home
 
 PAGE = ROOT / "docs/commands.md"
 KAFKA = """process.roles=broker,controller
@@ -56,7 +56,7 @@ def check_list(root: Command) -> list[str]:
 
 
 def verbs_on_kafka(s: Session) -> None:
-    (s.directory / "kafka").symlink_to(max(CACHE.glob("kafka-[0-9]*/lib")).parent)
+    (s.directory / "kafka").symlink_to(kafka_home())
     (s.directory / "kafka.properties").write_text(s.localize(KAFKA), encoding="utf-8")
     s.run('kafka/bin/kafka-storage.sh format --standalone -c kafka.properties --cluster-id="$(ottla storage random-uuid)"')
     s.start("kafka/bin/kafka-server-start.sh kafka.properties")
