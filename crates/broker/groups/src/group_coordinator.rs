@@ -13,14 +13,16 @@ use coordinator::group::{
 use coordinator::runtime::{Runtime, Submitted};
 use metadata::{MetadataDelta, MetadataImage, TopicImage};
 use model::{ApiError, Compression, ErrorCode, Millis, Offset, ProducerEpoch, ProducerId, clamp};
+use network::connection::Reply;
 use node::controller_channel::ControllerChannel;
 use node::shards::{self, Shards, StateTopic};
 use node::topics::{self, CONSUMER_OFFSETS};
 use node::{Node, clock};
 use parking_lot::Mutex;
+use protocol::Str;
 
 use crate::group_cluster as cluster;
-use crate::handover::{Handover, Subscription};
+use crate::handover::{Admission, Handover, Subscription};
 use crate::orphans;
 
 #[derive(Debug)]
@@ -96,13 +98,32 @@ impl GroupCoordinator {
         }
     }
 
-    /// Submits a request to the group's shard.
+    /// Submits a request to the group's shard. A request with which a member can join must use [`Self::submit_join`].
     #[must_use]
     pub fn submit(&self, group_id: &str, request: GroupRequest) -> Submitted<GroupResponse> {
-        if self.awaits_handover(group_id, &request) {
-            return Submitted::Done(Err(ErrorCode::CoordinatorLoadInProgress));
-        }
         self.shards.submit(self.partition_for(group_id), request)
+    }
+
+    /// Submits a request with which a member can join, unless its group must first leave a mirror's source. Passes the result to `reply`.
+    pub fn submit_join(
+        self: Arc<Self>,
+        group_id: Str,
+        request: GroupRequest,
+        reply: impl FnOnce(Submitted<GroupResponse>) -> Reply + Send + 'static,
+    ) -> Reply {
+        let refusal = || Submitted::Done(Err(ErrorCode::CoordinatorLoadInProgress));
+        match self.admission(&group_id, &request) {
+            Admission::Granted => reply(self.submit(&group_id, request)),
+            Admission::Refused => reply(refusal()),
+            Admission::Unlisted(is_in_source) => Reply::Deferred(Box::pin(async move {
+                // The mirror's state may change during the lookup.
+                if is_in_source.await || matches!(self.admission(&group_id, &request), Admission::Refused) {
+                    reply(refusal())
+                } else {
+                    reply(self.submit(&group_id, request))
+                }
+            })),
+        }
     }
 
     /// Makes joins wait for `handover`.
@@ -110,15 +131,14 @@ impl GroupCoordinator {
         self.handover.get_or_init(|| handover);
     }
 
-    /// Returns whether `request` is a join that must wait.
-    fn awaits_handover(&self, group_id: &str, request: &GroupRequest) -> bool {
+    fn admission(&self, group_id: &str, request: &GroupRequest) -> Admission {
         let Some(handover) = self.handover.get().filter(|handover| handover.is_active()) else {
-            return false;
+            return Admission::Granted;
         };
-        let Some(subscription) = Subscription::of_join(request) else { return false };
+        let Some(subscription) = Subscription::of_join(request) else { return Admission::Granted };
         // Without the shard, the join gets the shard's error.
         self.snapshot_of(group_id)
-            .is_ok_and(|local| handover.must_wait(group_id, &subscription, local.as_ref()))
+            .map_or(Admission::Granted, |local| handover.admission(group_id, &subscription, local.as_ref()))
     }
 
     /// Returns `None` if the group does not exist.

@@ -3,6 +3,7 @@
 use std::fmt::Debug;
 
 use coordinator::group::{GroupRequest, GroupSnapshot, subscribed_topics};
+use futures_util::future::BoxFuture;
 use protocol::Str;
 
 /// The member epoch with which a member joins.
@@ -12,8 +13,23 @@ const JOIN_EPOCH: i32 = 0;
 pub trait Handover: Debug + Send + Sync {
     /// Returns whether there is any mirror.
     fn is_active(&self) -> bool;
-    /// Returns whether a member that joins must wait. `local` is the group as this coordinator knows it.
-    fn must_wait(&self, group_id: &str, subscription: &Subscription, local: Option<&GroupSnapshot>) -> bool;
+    /// Decides on a member that joins. `local` is the group as this coordinator knows it.
+    fn admission(
+        &self,
+        group_id: &str,
+        subscription: &Subscription,
+        local: Option<&GroupSnapshot>,
+    ) -> Admission;
+}
+
+/// Whether a member may join.
+#[expect(missing_debug_implementations, reason = "a future has none")]
+pub enum Admission {
+    Granted,
+    /// The member gets a retriable error.
+    Refused,
+    /// No source is known to have the group, but it may have just started in one. The future asks them, and returns whether one has it.
+    Unlisted(BoxFuture<'static, bool>),
 }
 
 /// The topics that a joining member asks for. It is empty if the member is no consumer, or does not know them yet.

@@ -31,7 +31,7 @@ use supervisor::spawn_restarting;
 
 use collector::GroupCollector;
 use group_coordinator::GroupCoordinator;
-pub use handover::{Handover, Subscription};
+pub use handover::{Admission, Handover, Subscription};
 pub use lag::{SharePosition, SharePositions, readable_offsets};
 use lag_charts::LagCharts;
 pub use progress::{INSPECTION_SECTION, PageRequest, inspect};

@@ -11,6 +11,7 @@
 //! A group that cannot be read or stored holds up no other.
 
 mod listing;
+pub(crate) mod lookup;
 mod recovery_point;
 mod storing;
 
@@ -50,8 +51,9 @@ const UPSTREAM_PART: &str = "upstream";
 pub(crate) async fn run(running: Arc<Running>) {
     let mut changes = running.host.metadata_changed.subscribe();
     loop {
-        let (started, definition, first_copies) =
-            (Instant::now(), running.definition(), count_first_copies(&running));
+        let started = Instant::now();
+        let definition = running.definition();
+        let caught_up = count_caught_up(&running);
         let result = if definition.mirror.is_ended || definition.mirror.is_paused {
             running.report(PART, Ok(Vec::new()));
             running.report(UPSTREAM_PART, Ok(Vec::new()));
@@ -71,7 +73,7 @@ pub(crate) async fn run(running: Arc<Running>) {
         running.rounds.send_replace(Some((started, result)));
         sleep_until(started + ROUND_INTERVAL_MIN.min(interval)).await;
         // A topic that has caught up joins the recovery point at once.
-        while count_first_copies(&running) >= first_copies {
+        while count_caught_up(&running) <= caught_up {
             tokio::select! {
                 biased;
                 () = running.round_wanted.notified() => break,
@@ -82,8 +84,9 @@ pub(crate) async fn run(running: Arc<Running>) {
     }
 }
 
-fn count_first_copies(running: &Running) -> usize {
-    running.node().image().topics_of_mirror(&running.name).filter(|(_, state)| state.is_first_copy).count()
+/// Returns the number of topics that have copied their first backlog.
+fn count_caught_up(running: &Running) -> usize {
+    running.node().image().topics_of_mirror(&running.name).filter(|(_, state)| !state.is_first_copy).count()
 }
 
 /// Runs a round that starts after this call.
@@ -128,6 +131,7 @@ async fn round(
         .map(|group| (Arc::clone(&group.id), group.reads(|topic| point.has(topic))))
         .collect();
     handover::note_listing(running, &image, active.clone()).await;
+    lookup::forget_before(running, started);
     let upstream_age = note_upstream(running, &mut point, upstream);
     point.set_ends(read_ends(source, &point).await?);
     running.groups.lock().awaited = "records or transaction markers that are not copied yet";

@@ -6,25 +6,45 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::time::Duration;
 
 use coordinator::group::{GroupRequest, GroupSnapshot, Reclaim};
-use groups::{Handover, Subscription};
+use futures_util::future::join_all;
+use groups::{Admission, Handover, Subscription};
 use metadata::{MetadataImage, MirrorPhase, MirrorStep, MirrorTopic, TopicImage};
-use tokio::time::Instant;
+use tokio::time::{Instant, timeout};
 
 use crate::ownership::follows;
 use crate::running::{Running, RunningMirrors};
 
 /// Patterns are compiled while a request waits. A member with more is taken to read every topic.
 const PATTERNS_MAX: usize = 8;
+/// The longest delay of a join. A group that the source is not known to have must be able to run while the source is down.
+const JOIN_DELAY_MAX: Duration = Duration::from_secs(2);
 
 impl Handover for RunningMirrors {
     fn is_active(&self) -> bool {
         !self.is_empty()
     }
 
-    fn must_wait(&self, group_id: &str, subscription: &Subscription, local: Option<&GroupSnapshot>) -> bool {
-        self.all().iter().any(|running| must_wait(running, group_id, subscription, local))
+    fn admission(
+        &self,
+        group_id: &str,
+        subscription: &Subscription,
+        local: Option<&GroupSnapshot>,
+    ) -> Admission {
+        let mut lookups = Vec::new();
+        for running in self.all() {
+            match must_wait(&running, group_id, subscription, local) {
+                Some(true) => return Admission::Refused,
+                Some(false) => {}
+                None => lookups.push(source_has(running, group_id.into())),
+            }
+        }
+        if lookups.is_empty() {
+            return Admission::Granted;
+        }
+        Admission::Unlisted(Box::pin(async { join_all(lookups).await.contains(&true) }))
     }
 }
 
@@ -61,12 +81,13 @@ fn topics_of<'a>(
     }
 }
 
+/// Returns whether a member that joins must wait, or `None` if that depends on whether its group is new in the source.
 fn must_wait(
     running: &Running,
     group_id: &str,
     subscription: &Subscription,
     local: Option<&GroupSnapshot>,
-) -> bool {
+) -> Option<bool> {
     let (definition, image) = (running.definition(), running.node().image());
     let topics = topics_of(&image, &running.name, subscription, local);
     let is_first_member = local.is_none_or(|group| group.members == 0);
@@ -77,38 +98,50 @@ fn must_wait(
             && image.mirror_steps(topic.id).any(|(_, step)| matches!(step, MirrorStep::Truncate { .. }))
     };
     if is_consumer && topics.iter().any(is_truncating) {
-        return true;
+        return Some(true);
     } else if !definition.settings.selects_group(group_id)
         || !is_consumer && !definition.settings.prefix.is_empty()
     {
         // With a prefix, a name says nothing about which application a group is.
-        return false;
+        return Some(false);
     }
     // The other cluster may be admitting members already.
     if is_consumer
         && is_first_member
         && topics.iter().any(|(_, it)| matches!(it.phase, MirrorPhase::Fenced { .. }))
     {
-        return true;
+        return Some(true);
     } else if !topics.iter().any(|(_, state)| follows(state)) {
-        return false;
+        return Some(false);
     }
-    let mut state = running.groups.lock();
-    let waits = match state.listed.as_ref().map(|listed| listed.get(group_id)) {
-        Some(Some(true)) => true,
-        _ if !is_first_member || state.handed_over.contains(group_id) => false,
-        Some(listed) => listed.is_some(),
-        // A group that the source is not known to have must be able to run while the source is down.
-        None => local.is_some_and(|group| {
-            let read = read_only(&image, &running.name, group.offsets.iter().map(|(topic, ..)| &**topic));
-            read.len() > group.own_commits.len() || group.group_type == "share"
-        }),
+    let has_copied_offsets = |group: &GroupSnapshot| {
+        let read = read_only(&image, &running.name, group.offsets.iter().map(|(topic, ..)| &**topic));
+        read.len() > group.own_commits.len() || group.group_type == "share"
     };
-    if waits {
-        state.waiting.entry(group_id.into()).or_insert_with(Instant::now);
+    let mut state = running.groups.lock();
+    match state.listed.as_ref().map(|listed| listed.get(group_id)) {
+        Some(Some(true)) => {}
+        _ if !is_first_member || state.handed_over.contains(group_id) => return Some(false),
+        Some(Some(false)) => {}
+        None if local.is_some_and(has_copied_offsets) => {}
+        Some(None) | None => return None,
+    }
+    state.waiting.entry(group_id.into()).or_insert_with(Instant::now);
+    running.round_wanted.notify_one();
+    Some(true)
+}
+
+/// Returns whether the source has the group, from a listing that starts after this call. Without one in time, the previous one decides.
+async fn source_has(running: Arc<Running>, group_id: Arc<str>) -> bool {
+    let asked = Instant::now();
+    let mut lookups = running.lookups.subscribe();
+    running.lookup_wanted.notify_one();
+    drop(timeout(JOIN_DELAY_MAX, lookups.wait_for(|lookup| lookup.started >= Some(asked))).await);
+    let is_found = lookups.borrow().groups.contains(&group_id);
+    if is_found {
         running.round_wanted.notify_one();
     }
-    waits
+    is_found
 }
 
 /// Takes the source's groups, each with whether it reads a mirrored topic there. Those that do lose their members here.

@@ -96,6 +96,7 @@ fn start(running: &Arc<Running>) {
     spawn("mirror-steps", running, steps::run);
     spawn("mirror-alignment", running, align::run);
     spawn("mirror-groups", running, group_sync::run);
+    spawn("mirror-group-lookup", running, group_sync::lookup::run);
     spawn("mirror-metadata", running, lead::run);
     spawn("mirror-checkpoint", running, lead::checkpoints::run);
     spawn("mirror-first-copy", running, verify::check_first_copies);

@@ -119,6 +119,15 @@ impl ReachedPoint {
 /// The start and the result of the latest round of the group sync.
 pub(crate) type Round = Option<(Instant, Result<Coverage, String>)>;
 
+/// The source's groups, as listed for members that join between two rounds of the group sync.
+#[derive(Debug, Default)]
+pub(crate) struct Lookup {
+    /// The start of the latest attempt that has ended.
+    pub(crate) started: Option<Instant>,
+    /// The result of the latest attempt that has succeeded, until a later round has listed the groups.
+    pub(crate) groups: BTreeSet<Arc<str>>,
+}
+
 /// Something about the mirror as a whole that an operator should know.
 #[derive(Clone, Debug)]
 pub(crate) enum Notice {
@@ -139,8 +148,10 @@ pub(crate) struct Running {
     pub(crate) progress: Mutex<BTreeMap<(Uuid, i32), Progress>>,
     pub(crate) groups: Mutex<GroupState>,
     pub(crate) round_wanted: Notify,
+    pub(crate) lookup_wanted: Notify,
     pub(crate) checkpoint_wanted: Notify,
     pub(crate) rounds: watch::Sender<Round>,
+    pub(crate) lookups: watch::Sender<Lookup>,
     /// By the part of the mirror that reports them.
     pub(crate) notices: Mutex<BTreeMap<&'static str, Vec<Notice>>>,
     /// The latest ranges that the source has deleted before they were copied, until they are in the checkpoint.
@@ -294,8 +305,10 @@ impl RunningMirrors {
                 progress: Mutex::default(),
                 groups: Mutex::default(),
                 round_wanted: Notify::new(),
+                lookup_wanted: Notify::new(),
                 checkpoint_wanted: Notify::new(),
                 rounds: watch::Sender::new(None),
+                lookups: watch::Sender::default(),
                 notices: Mutex::default(),
                 losses: Mutex::default(),
                 comparisons: Mutex::default(),

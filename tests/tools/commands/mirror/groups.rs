@@ -87,6 +87,27 @@ fn a_group_runs_in_one_cluster_and_verify_accepts_its_move() {
 }
 
 #[test]
+fn a_group_that_is_new_in_the_source_continues_at_its_offset() {
+    let ((source, east), (_target, west)) = (start(&[]), start(&[]));
+    east.says("topic create t -n 1");
+    east.write("t", "a\nb\n");
+    east.says("consume t --group old --from start -n 1");
+    west.says(&format!("mirror create m --from {} sync.ms=3600000", east.0));
+    west.await_output("consume t", "a\nb\n");
+    until("a round has ended", || west.group_offset("old") == Some(1));
+
+    // A join starts a round, so each group must appear in the source after the previous one has moved.
+    for group in ["first", "second"] {
+        let line = format!("consume t --group {group} --from start -n 1");
+        assert_eq!(east.says(&line), "a\n");
+        assert_eq!(west.says(&line), "b\n");
+    }
+    assert_eq!(west.says("consume t --group local --from start -n 1"), "a\n");
+    drop(source);
+    assert_eq!(west.says("consume t --group without-source --from start -n 1"), "a\n");
+}
+
+#[test]
 fn a_prefixed_mirror_leaves_a_local_group_of_the_same_name_alone() {
     let ((_source, east), (_target, west)) = (start(&[]), start(&[]));
     for side in [&east, &west] {

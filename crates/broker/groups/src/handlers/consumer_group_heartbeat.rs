@@ -5,6 +5,7 @@
 //! that it may describe.
 
 use std::ops::RangeInclusive;
+use std::sync::Arc;
 
 use config::keys;
 use coordinator::group::{GroupRequest, GroupResponse};
@@ -35,8 +36,8 @@ pub(super) fn handle(mut context: Context, input: Decoder) -> protocol::wire::Re
     let visible_topics = context.visible_topics();
     let request =
         GroupRequest::ConsumerGroupHeartbeat { client, request, requires_member_id, visible_topics };
-    let submitted = context.service.coordinator.submit(&group_id, request);
-    Ok(replies::answer(context, submitted, respond))
+    let coordinator = Arc::clone(&context.service.coordinator);
+    Ok(coordinator.submit_join(group_id, request, |submitted| replies::answer(context, submitted, respond)))
 }
 
 /// Returns whether both the cluster and this broker have the protocol enabled.

@@ -8,6 +8,7 @@
 //! - Version 9 (KIP-814): a restarted static leader may be told to skip the assignment.
 
 use std::ops::RangeInclusive;
+use std::sync::Arc;
 
 use coordinator::group::{GroupRequest, GroupResponse};
 use diagnosis::clients::Resource;
@@ -37,16 +38,16 @@ pub(super) fn handle(mut context: Context, input: Decoder) -> protocol::wire::Re
         return Ok(context.reply(&response));
     }
     let group_id = request.group_id.clone();
-    let submitted = context.service.coordinator.submit(
-        &group_id,
-        GroupRequest::JoinGroup {
-            client: replies::client(&context),
-            request,
-            requires_known_member_id: version >= KNOWN_MEMBER_ID_SINCE,
-            supports_skipping_assignment: version >= SKIP_ASSIGNMENT_SINCE,
-        },
-    );
-    Ok(replies::answer_after_rebalance(context, submitted, move |outcome| respond(version, outcome)))
+    let request = GroupRequest::JoinGroup {
+        client: replies::client(&context),
+        request,
+        requires_known_member_id: version >= KNOWN_MEMBER_ID_SINCE,
+        supports_skipping_assignment: version >= SKIP_ASSIGNMENT_SINCE,
+    };
+    let coordinator = Arc::clone(&context.service.coordinator);
+    Ok(coordinator.submit_join(group_id, request, move |submitted| {
+        replies::answer_after_rebalance(context, submitted, move |outcome| respond(version, outcome))
+    }))
 }
 
 fn refused(member_id: Str) -> JoinGroupResponse {

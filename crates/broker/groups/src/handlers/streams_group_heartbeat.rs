@@ -7,6 +7,7 @@
 
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
+use std::sync::Arc;
 
 use config::keys;
 use coordinator::group::{GroupRequest, GroupResponse, StreamsHeartbeat};
@@ -44,9 +45,11 @@ pub(super) fn handle(mut context: Context, input: Decoder) -> protocol::wire::Re
     let knows_missing_tags = context.api_version >= MISSING_TAGS_STATUS_SINCE;
     let client = replies::client(&context);
     let request = GroupRequest::StreamsGroupHeartbeat { client, request, knows_missing_tags };
-    let submitted = context.service.coordinator.submit(&group_id, request);
+    let coordinator = Arc::clone(&context.service.coordinator);
     let client = context.clone();
-    Ok(replies::answer(context, submitted, move |outcome| respond(&client, outcome)))
+    Ok(coordinator.submit_join(group_id, request, |submitted| {
+        replies::answer(context, submitted, move |outcome| respond(&client, outcome))
+    }))
 }
 
 /// Returns whether both the cluster and this broker have the protocol enabled.

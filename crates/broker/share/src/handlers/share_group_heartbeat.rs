@@ -35,9 +35,10 @@ pub(super) fn handle(mut context: Context, input: Decoder) -> protocol::wire::Re
     }
     let group_id = request.group_id.clone();
     let request = GroupRequest::ShareGroupHeartbeat { client: replies::client(&context), request };
-    let submitted = context.service.groups.submit(&group_id, request);
     let service = Arc::clone(&context.service);
-    Ok(replies::answer(context, submitted, move |outcome| respond(service, outcome)))
+    Ok(Arc::clone(&service.groups).submit_join(group_id, request, |submitted| {
+        replies::answer(context, submitted, move |outcome| respond(service, outcome))
+    }))
 }
 
 fn respond(service: Arc<Share>, outcome: Outcome) -> ShareGroupHeartbeatResponse {
