@@ -3,9 +3,14 @@ consumers must still read the committed ones."""
 
 import threading
 
-from confluent_kafka import Producer
+from confluent_kafka import Consumer, Producer, TopicPartition
 
 from ..support.nodes import Cluster, read_all, run_and_exit, until, write_one_by_one
+
+
+def high_watermark(bootstrap: str, topic: str) -> int:
+    with Consumer({"bootstrap.servers": bootstrap, "group.id": "reader", "log_level": 0}) as consumer:
+        return consumer.get_watermark_offsets(TopicPartition(topic, 0), 60)[1]
 
 
 def main() -> None:
@@ -20,7 +25,7 @@ def main() -> None:
                 producer.produce("orders", b"x")
 
         threading.Thread(target=write, daemon=True).start()
-        until(lambda: len(read_all(cluster.bootstrap, "orders", 1)) > 200, 60, "the partition is busy")
+        until(lambda: high_watermark(cluster.bootstrap, "orders") > 200, 60, "the partition is busy")
         cluster.stop(2)
         stopped.set()
         assert committed.items() <= read_all(cluster.bootstrap, "orders", 1).items()

@@ -268,7 +268,9 @@ def write_one_by_one(bootstrap: str, topic: str, count: int) -> dict[tuple[int, 
 
 
 def read_all(bootstrap: str, topic: str, partitions: int) -> dict[tuple[int, int], tuple[bytes | None, bytes | None]]:
-    """Returns the key and value of every committed record, by partition and offset."""
+    """Returns the key and value of every committed record, by partition and offset.
+
+    Stop the writers first: librdkafka reports a partition's end only when a fetch finds no new record."""
     settings = {"group.id": "reader", "enable.auto.commit": False, "enable.partition.eof": True, "check.crcs": True, "fetch.wait.max.ms": 20}
     consumer = Consumer({"bootstrap.servers": bootstrap, "log_level": 0, "auto.offset.reset": "earliest", **settings})
     consumer.assign([TopicPartition(topic, partition, OFFSET_BEGINNING) for partition in range(partitions)])
