@@ -9,7 +9,7 @@ mod node;
 mod topics;
 mod waiting;
 
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeMap, HashMap, HashSet};
 use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
@@ -64,7 +64,8 @@ struct State {
     seen_brokers: HashSet<BrokerId>,
     controller: Option<BrokerId>,
     coordinators: HashMap<(CoordinatorKind, String), BrokerId>,
-    topics: HashMap<String, Arc<Topic>>,
+    /// A producer looks up each record's topic, and comparing a few names is cheaper than hashing one.
+    topics: BTreeMap<String, Arc<Topic>>,
     /// See [`Cluster::pin_topic`].
     pinned_ids: HashMap<String, Uuid>,
     /// When a search for a broker that is not cut off last failed.

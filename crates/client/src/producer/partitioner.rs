@@ -1,6 +1,6 @@
 //! Chooses the partition of a record, as Java's producer does.
 
-use std::collections::HashMap;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 pub use model::murmur2;
@@ -16,7 +16,7 @@ const SLOW_MS: i64 = 1_000;
 #[derive(Debug, Default)]
 pub(super) struct Partitioner {
     pub(super) is_round_robin: bool,
-    turns: HashMap<Arc<str>, Turn>,
+    turns: BTreeMap<Arc<str>, Turn>,
 }
 
 /// A topic's current partition for records that may go to any. It changes after one batch's worth of bytes, however many

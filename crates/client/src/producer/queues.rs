@@ -1,6 +1,6 @@
 //! Per-partition queues of batches. Decides which batch is sent next and records its outcome.
 
-use std::collections::{HashMap, VecDeque};
+use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -20,7 +20,7 @@ const RECORD_OVERHEAD_BYTES: usize = 24;
 
 #[derive(Debug, Default)]
 pub(super) struct Queues {
-    queues: HashMap<Key, Queue>,
+    queues: BTreeMap<Key, Queue>,
     pub(super) partitioner: Partitioner,
     waiting_bytes: usize,
     is_flushing: bool,
@@ -93,12 +93,9 @@ impl Queues {
             !batch.is_closed()
                 && (batch.records == 0 || batch.builder.size_bytes() + record_bytes <= options.batch_bytes)
         };
-        let mut batch = match queue.batches.pop_back() {
-            Some(batch) if has_room(&batch) => batch,
-            full => {
-                queue.batches.extend(full);
-                Batch::new(options)
-            }
+        let batch = match queue.batches.back_mut() {
+            Some(batch) if has_room(batch) => batch,
+            _ => queue.batches.push_back_mut(Batch::new(options)),
         };
         let before = batch.builder.size_bytes();
         let timestamp = record.timestamp.unwrap_or(now_ms);
@@ -109,9 +106,7 @@ impl Queues {
         self.waiting_bytes += added;
         let index = batch.records;
         batch.records += 1;
-        let outcome = batch.outcome.subscribe();
-        queue.batches.push_back(batch);
-        Delivery { outcome, partition, index }
+        Delivery { outcome: batch.outcome.subscribe(), partition, index }
     }
 
     /// Takes the batches that are ready. Also returns the time at which the next one becomes ready if no
