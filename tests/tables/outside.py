@@ -67,6 +67,8 @@ def spark(catalogs: dict[str, Lake]) -> Iterator[Callable[[str], str]]:
         settings += lake.connect("spark").replace("catalog.lake", f"catalog.{name}").splitlines()
         settings.append(f"spark.sql.catalog.{name}.cache-enabled=false")
     options = [*(f"-D{it}" for it in settings), *(f"--add-opens=java.base/{it}=ALL-UNNAMED" for it in OPENED), "-XX:TieredStopAtLevel=1"]
+    # Iceberg reads Parquet into Arrow's buffers, which need it.
+    options.append("--sun-misc-unsafe-memory-access=allow")
     with tempfile.TemporaryDirectory() as dir, open(Path(dir, "log"), "w") as log:
         command = ["java", *options, "-Xmx1g", "-cp", jars("spark"), str(HERE / "spark/Sql.java")]
         with subprocess.Popen(command, cwd=dir, env=os.environ | {"SPARK_LOCAL_IP": "127.0.0.1"}, text=True, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log) as process:

@@ -1,6 +1,7 @@
 """An S3 store, Iceberg's reference REST catalog, and a proxy that loses responses. All listen on loopback."""
 
 import contextlib
+import hashlib
 import http.client
 import os
 import random
@@ -54,9 +55,10 @@ def s3_store(is_seaweedfs: bool) -> Iterator[int]:
 
 def jars(name: str) -> str:
     """Returns the class path of a Maven project in this directory."""
-    target = CACHE / f"lake-{name}"
+    pom = HERE / name / "pom.xml"
+    target = CACHE / f"lake-{name}-{hashlib.sha256(pom.read_bytes()).hexdigest()[:12]}"
     if not target.exists():
-        subprocess.run(["mvn", "-q", "-B", "-f", HERE / name / "pom.xml", "dependency:copy-dependencies", f"-DoutputDirectory={target}.new"], check=True)
+        subprocess.run(["mvn", "-q", "-B", "-f", pom, "dependency:copy-dependencies", f"-DoutputDirectory={target}.new"], check=True)
         Path(f"{target}.new").rename(target)
     return f"{target}/*"
 
