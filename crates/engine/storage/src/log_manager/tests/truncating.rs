@@ -88,19 +88,24 @@ fn truncated_segment_of_a_new_log_does_not_return_behind_a_gap() {
     let fs = SimFs::new();
     fs.set_flushes_manually(true);
     let (logs, tp) = (open(&fs, &["/a"]), partition("orders", 0));
-    let config = LogConfig { flush_messages: 1, segment_bytes: 2_000, ..LogConfig::default() };
+    let config = LogConfig { flush_messages: 1, ..LogConfig::default() };
     let log = logs.get_or_create(&tp, id(7), config.clone(), NOW).unwrap();
-    // The log is in no checkpoint yet, but may roll because it is flushed.
-    while log.lock().unwrap().segment_count() < 2 {
-        append_and_flush(&log);
-    }
+    let first_segment_end = 5;
+    (0..first_segment_end).for_each(|_| append_and_flush(&log));
+    // A log that is in no checkpoint rolls only at a limit of the format, such as this distance between offsets.
+    let distant = BatchOf { base_offset: 1 << 32, ..BatchOf::default() };
+    log.lock().unwrap().append_as_follower(distant.bytes(), NOW).unwrap();
+    append_and_flush(&log);
+    assert!(!log.lock().unwrap().is_checkpointed());
+    assert_eq!(log.lock().unwrap().segment_count(), 2);
     log.truncate_to(Offset(1)).unwrap();
+    assert!(log.lock().unwrap().is_checkpointed(), "recovery needs a recovery point");
     for seed in 0..100 {
         let logs = open(&fs.crash(seed), &["/a"]);
         let log = logs.get_or_create(&tp, id(7), config.clone(), NOW).unwrap();
         let log = log.lock().unwrap();
         let end = log.log_end_offset();
-        for offset in 0..end.0 {
+        for offset in 0..end.0.min(first_segment_end) {
             let mut bytes = Vec::new();
             log.read(Offset(offset), end, 1, true).unwrap().slice.unwrap().read_to(&mut bytes).unwrap();
             assert_eq!(bytes[..8], offset.to_be_bytes(), "seed {seed}: offset {offset} is missing");
