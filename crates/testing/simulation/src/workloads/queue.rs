@@ -99,7 +99,7 @@ async fn worker(world: &World, ledger: &Ledger, progress: &Progress) {
         let mut member = ShareConsumer::join(cluster, GROUP, vec![ledger.topic.to_owned()]);
         let mut result = Ok(());
         while result.is_ok() && !(world.is_active() && one_in(60)) {
-            result = Box::pin(work(&mut member, ledger, progress)).await;
+            result = Box::pin(work(world, &mut member, ledger, progress)).await;
         }
         debug!("a worker ends: {result:?}");
         if !one_in(3) {
@@ -109,7 +109,12 @@ async fn worker(world: &World, ledger: &Ledger, progress: &Progress) {
     }
 }
 
-async fn work(member: &mut ShareConsumer, ledger: &Ledger, progress: &Progress) -> Result<(), ClientError> {
+async fn work(
+    world: &World,
+    member: &mut ShareConsumer,
+    ledger: &Ledger,
+    progress: &Progress,
+) -> Result<(), ClientError> {
     let mut acknowledged = Vec::new();
     for record in member.next(pick(&[5, 100])).await? {
         let (id, kind) = (
@@ -120,7 +125,8 @@ async fn work(member: &mut ShareConsumer, ledger: &Ledger, progress: &Progress) 
         member.acknowledge(&record.topic, record.partition, record.offset, kind);
         acknowledged.push((id, kind, (record.partition.into(), record.offset)));
     }
-    pause(50..=400).await;
+    // At three jobs per delivery, slow workers would not finish the backlog in the time that is allowed after the faults.
+    pause(if world.is_active() { 50..=400 } else { 5..=40 }).await;
     member.commit().await?;
     debug!("a worker has acknowledged {acknowledged:?}");
     for (id, kind, position) in acknowledged.into_iter().filter(|(_, kind, _)| *kind != Release) {
