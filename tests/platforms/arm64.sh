@@ -18,7 +18,7 @@ options=(--locked)
 for crate in storage model crc32c twox-hash proptest bytes; do options+=(--config "profile.dev.package.$crate.opt-level=1"); done
 
 # qemu-user ignores MADV_POPULATE_READ. Ottla notices that and maps no files, so the tests of maps cannot pass.
-skipped=(--skip fs::map_cache:: --skip log::tests::mapped::)
+skipped=(--skip fs::map_cache:: --skip log::tests::mapped:: --skip without_copies)
 # Each of these enumerates crashes for more than half an hour under emulation.
 skipped+=(--skip crash_at_any_point_leaves_a_valid_log --skip a_power_cut_during_deletion_neither_loses_nor_brings_back_records)
 [ "$step" = broker ] ||
