@@ -115,9 +115,9 @@ class Release:
         """Runs a command in pod 0, as `kubectl exec` would."""
         container = self.pod(f"{NAME}-0").container
         assert container
-        code, output = container.execute(["ottla", *arguments, "-o", "json"])
-        assert code == 0, f"ottla {' '.join(arguments)} exited with {code}: {output}"
-        return json.loads(next(line for line in output.splitlines() if line.startswith("{")))
+        code, stdout, stderr = container.execute(["ottla", *arguments, "-o", "json"])
+        assert code == 0, f"ottla {' '.join(arguments)} exited with {code}: {stdout}{stderr}"
+        return json.loads(stdout)
 
     def voters(self) -> set[int]:
         return {member["node"] for member in self.ottla("cluster", "quorum")["items"] if member["role"] != "observer"}

@@ -27,14 +27,14 @@ class Container:
         self._docker.start(self._id)
         background(lambda: self._follow(log))
 
-    def execute(self, command: list[str]) -> tuple[int, str]:
-        """Returns the exit code and the output of a command in the container."""
+    def execute(self, command: list[str]) -> tuple[int, str, str]:
+        """Returns the exit code, stdout and stderr of a command in the container."""
         try:
             execution = self._docker.exec_create(self._id, command)
-            output = self._docker.exec_start(execution).decode()
-            return self._docker.exec_inspect(execution)["ExitCode"], output
+            stdout, stderr = self._docker.exec_start(execution, demux=True)
+            return self._docker.exec_inspect(execution)["ExitCode"], (stdout or b"").decode(), (stderr or b"").decode()
         except APIError as error:
-            return 126, str(error)
+            return 126, "", str(error)
 
     def send(self, number: signal.Signals) -> None:
         # The container may have exited already.

@@ -37,12 +37,12 @@ def perform(container: Container, handler: Json, timeout: float) -> str | None:
 
 
 def _execute(container: Container, command: list[str], timeout: float) -> str | None:
-    results: list[tuple[int, str]] = []
+    results: list[tuple[int, str, str]] = []
     background(lambda: results.append(container.execute(command))).join(timeout)
     if not results:
         return f"timed out after {timeout} s"
-    code, output = results[0]
-    return f"exit code {code}: {output}" if code != 0 else None
+    code, stdout, stderr = results[0]
+    return f"exit code {code}: {stdout}{stderr}" if code != 0 else None
 
 
 def _get(container: Container, request: Json, timeout: float) -> str | None:
