@@ -1,5 +1,11 @@
 //! All commands report success and failure in the same format.
 
+use std::os::fd::OwnedFd;
+use std::os::unix::net::UnixDatagram;
+use std::process::Command;
+
+use tests::broker_process::binary;
+
 use super::Fixture;
 
 #[test]
@@ -18,6 +24,23 @@ fn json_output_is_one_envelope_even_on_failure() {
     assert_eq!((code, &answer["errors"][0]["code"]), (Some(1), &"UNREACHABLE".into()), "{answer}");
     let (answer, code) = fixture.json(&["topic", "list"]);
     assert_eq!((code, &answer["ok"]), (Some(0), &true.into()), "{answer}");
+}
+
+#[test]
+fn a_line_of_stderr_is_written_whole() {
+    let fixture = Fixture::new(&[]);
+    // Each write becomes one datagram.
+    let (stderr, reader) = UnixDatagram::pair().unwrap();
+    let mut command = Command::new(binary());
+    command.args(["topic", "describe", "missing", "-b", &fixture.address()]);
+    command.env_clear().env("HOME", fixture.home.path()).stderr(OwnedFd::from(stderr));
+    assert_eq!(command.status().unwrap().code(), Some(1));
+
+    let mut buffer = [0; 1024];
+    reader.set_nonblocking(true).unwrap();
+    let length = reader.recv(&mut buffer).unwrap();
+    let written = str::from_utf8(&buffer[..length]).unwrap();
+    assert!(written.starts_with("error: ") && written.ends_with('\n'), "{written:?}");
 }
 
 #[test]

@@ -51,9 +51,9 @@ pub fn clear_screen(output: Output) {
     }
 }
 
-/// Prints a line to stderr.
+/// Prints a line to stderr with one write. `kubectl exec` forwards stdout separately, and could put it between two writes.
 pub fn print_stderr(line: &str) {
-    drop(writeln!(io::stderr(), "{line}"));
+    drop(io::stderr().write_all(format!("{line}\n").as_bytes()));
 }
 
 #[test]
