@@ -25,6 +25,12 @@ fn a_cluster_with_host_names_survives_the_everyday_faults_of_a_network() {
 }
 
 #[test]
+#[ignore = "tier 2: needs root, netns, python"]
+fn pre_stop_hooks_notice_that_a_pods_name_is_gone() {
+    Tool::faults("pre_stop").succeeds();
+}
+
+#[test]
 #[ignore = "tier 2: needs python"]
 fn consumers_do_not_wait_after_an_election_below_the_minimum_isr() {
     Tool::faults("election_below_min_isr").succeeds();

@@ -7,13 +7,14 @@ use std::io;
 use std::time::Duration;
 
 use tokio::io::AsyncWriteExt as _;
-use tokio::net::TcpListener;
+use tokio::net::{TcpListener, lookup_host};
 use tokio::task::JoinSet;
 
 use super::founding::read_answer;
 
 const BACKLOG: i32 = 128;
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
+const LOOKUP_TIMEOUT: Duration = Duration::from_secs(3);
 /// The texts of `EAI_NONAME` in glibc and musl. The standard library does not expose the code.
 pub(super) const NO_SUCH_NAME: [&str; 2] = ["Name or service not known", "Name does not resolve"];
 
@@ -64,9 +65,14 @@ pub(super) async fn states(hosts: &[&str], port: u16) -> Vec<PodState> {
 
 async fn state(host: String, port: u16) -> PodState {
     // The final dot skips the search domains.
-    match read_answer(&format!("{host}."), port).await {
+    let name = format!("{host}.");
+    // Connecting would not reveal that the name is gone, because `transport` falls back to its last address.
+    let looked_up = tokio::time::timeout(LOOKUP_TIMEOUT, lookup_host((&*name, port))).await;
+    if looked_up.is_ok_and(|result| result.is_err_and(|error| is_missing_name(&error))) {
+        return PodState::Absent;
+    }
+    match read_answer(&name, port).await {
         Ok(line) if line == answer(&host) => PodState::Terminating,
-        Err(error) if is_missing_name(&error) => PodState::Absent,
         _ => PodState::MayBeRunning,
     }
 }
