@@ -102,8 +102,10 @@ fn partitions_are_written_and_recovered_whatever_the_descriptor_limit() {
     write_all(&broker);
     write_all(&broker);
     broker.kill();
-    // As after a power cut.
-    fs::remove_file(broker.data_dir().join(".boot_id")).unwrap();
+    // As after a power cut. A system without a boot id treats every kill as one.
+    if fs::exists(platform::host::BOOT_ID_PATH).unwrap() {
+        fs::remove_file(broker.data_dir().join(".boot_id")).unwrap();
+    }
     let mut broker = broker.restart_with_descriptors(256);
     write_all(&broker);
     let records = broker.ottla(&["consume", "many"]).stdout();
