@@ -118,7 +118,7 @@ fn append(log: &mut Log, round: i32) {
         1 => log.append_as_leader(&batch(producer(2), round), leader_epoch, NOW),
         2 => {
             let marker = EndTxnMarker { marker: TransactionMarker::Abort, coordinator_epoch: 0 };
-            log.append_marker((ProducerId(1), ProducerEpoch(0)), (marker, 1), leader_epoch, NOW)
+            log.append_marker((ProducerId(1), ProducerEpoch(0)), marker, 1, leader_epoch, NOW)
         }
         _ => log.append_as_leader(&batch(BatchBuilder::new(), round), leader_epoch, NOW),
     };
