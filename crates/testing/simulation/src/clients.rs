@@ -175,18 +175,18 @@ pub(crate) async fn fetch(
         );
         fetched.offsets.end = data.last_stable_offset;
     }
-    let log = format!("{topic}-{partition}");
-    let batches = || Batches::new(bytes).map_while(Result::ok);
-    let is_cut_short = || batches().map(|(_, batch)| batch.len()).sum::<usize>() < bytes.len();
-    for (header, batch) in batches() {
+    for (header, batch) in Batches::new(bytes).map_while(Result::ok) {
         if let Err(error) = model::batch::check_crc(batch) {
-            assert!(is_damaged(broker, &log), "{log} on {broker}: {error}");
+            // The final check of every replica fails unless the damage is repaired by then.
+            let log = format!("{topic}-{partition}");
+            let is_damaged =
+                |machine| alarms::is_excused(machine, Duration::ZERO, |cause| cause.damages(&log));
+            assert!(Machine::named(&host(broker.0)).is_some_and(is_damaged), "{log} on {broker}: {error}");
             return Err(ClientError::Invalid(error.to_string()));
         }
-        // A broker that cannot parse a slice sends it as it is stored, with the empty batches before the damaged header.
         assert!(
-            is_copy || header.records_count > 0 || (is_cut_short() && is_damaged(broker, &log)),
-            "{log} on {broker}: a consumer got {header:?}"
+            is_copy || header.records_count > 0,
+            "{topic}-{partition} on {broker}: a consumer got {header:?}"
         );
         let is_visible = !aborted.skips(&header, batch);
         fetched.offsets.end = fetched.offsets.end.max(header.next_offset().0);
@@ -200,12 +200,6 @@ pub(crate) async fn fetch(
         }
     }
     Ok(fetched)
-}
-
-/// Returns whether a fault has damaged this broker's replica. The final check of every replica fails unless it is repaired by then.
-fn is_damaged(broker: BrokerId, log: &str) -> bool {
-    let is_excused = |machine| alarms::is_excused(machine, Duration::ZERO, |cause| cause.damages(log));
-    Machine::named(&host(broker.0)).is_some_and(is_excused)
 }
 
 async fn is_compacted(cluster: &Cluster, topic: &str) -> Result<bool, ClientError> {
