@@ -102,7 +102,7 @@ fn partitions_are_written_and_recovered_whatever_the_descriptor_limit() {
     write_all(&broker);
     write_all(&broker);
     broker.kill();
-    // As after a power cut. A system without a boot id treats every kill as one.
+    // Without this file, the broker recovers as after a power cut. It writes none if the system has no boot id.
     if fs::exists(platform::host::BOOT_ID_PATH).unwrap() {
         fs::remove_file(broker.data_dir().join(".boot_id")).unwrap();
     }
