@@ -216,6 +216,9 @@ tags! {
         /// The response lists the logs whose ends the controller needs, and a later request reports them. Every request of a broker that can
         /// report has the field.
         LOG_ENDS = 20_020: LogEnds;
+        /// The response lists the partitions that the broker must drain before their handover, and a later request those that it has drained.
+        /// Every request of a broker that has acknowledged a record before its commit has the field.
+        DRAINS = 20_021: Vec<(Uuid, i32)>;
     }
     "an entry of [`LOG_ENDS`]" {
         LOG_START = 0: Offset;

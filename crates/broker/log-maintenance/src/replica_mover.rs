@@ -13,6 +13,7 @@ use model::{ErrorCode, TopicPartition};
 use network::file_work;
 use node::{Node, clock};
 use replication::{Partition, PartitionError};
+use storage::fs::BackgroundWriter;
 use storage::log_manager::{FutureLog, LogDir, LogManagerError};
 use supervisor::Task;
 use tokio::sync::Notify;
@@ -151,18 +152,16 @@ impl ReplicaMover {
     /// Returns false if the broker is stopping or the move was cancelled.
     fn copy_and_finish(&self, id: &TopicPartition, future: &Arc<FutureLog>) -> Result<bool, PartitionError> {
         let goes_on = || !self.node.shutdown.is_cancelled() && self.node.log_manager.is_moving(future);
-        let (mut unflushed, mut withdrawal) = (0, None);
+        let mut writer = BackgroundWriter::new(future.dir().device().backlog());
+        let mut withdrawal = None;
         while goes_on() {
             let topic = self.node.replicas.topic(&id.topic);
             let partition = topic.and_then(|topic| topic.partition(id.partition));
             let partition = partition.ok_or(PartitionError::Deleted)?;
             let copied = partition.copy_some(CHUNK_BYTES, clock::now())?;
-            unflushed += copied.bytes;
             let is_near = copied.is_complete || copied.bytes < SMALL_BYTES;
-            if is_near || unflushed > UNFLUSHED_BYTES_MAX {
-                future.flush().map_err(PartitionError::Storage)?;
-                unflushed = 0;
-            }
+            let unflushed_max = if is_near { 0 } else { UNFLUSHED_BYTES_MAX };
+            writer.pace(copied.bytes, unflushed_max, || future.flush()).map_err(PartitionError::Storage)?;
             self.wait_for_throttle(copied.bytes, future);
             if is_near && withdrawal.is_none() {
                 withdrawal = self.placements.withdraw((partition.topic_id(), id.partition), goes_on);

@@ -5,6 +5,7 @@ mod blockage;
 mod disk_state;
 pub mod disk_usage;
 mod disk_watch;
+mod drainer;
 mod failure_detector;
 mod handlers;
 mod isr_updates;
@@ -24,6 +25,7 @@ use std::sync::Arc;
 use node::Node;
 
 use disk_usage::DiskUsage;
+pub use drainer::drain_within;
 pub use failure_detector::FailureDetector;
 pub use lifecycle::{HANDOVER_NOTICE, Lifecycle};
 pub use successor::hand_over;

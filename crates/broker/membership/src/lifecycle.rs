@@ -24,6 +24,7 @@ use tokio::sync::{Notify, watch};
 
 use crate::disk_state::DiskState;
 use crate::disk_usage::DiskUsage;
+use crate::drainer::Drainer;
 use crate::log_ends::LogEndReporter;
 use crate::registration::register;
 use crate::stopped_peers::{until_quorum_gone, until_successors_gone};
@@ -58,6 +59,7 @@ pub struct Lifecycle {
     node: Arc<Node>,
     disk_usage: Arc<DiskUsage>,
     log_ends: LogEndReporter,
+    drainer: Drainer,
     /// The cordoned directories as of the last metadata change.
     cordoned: Mutex<Vec<Uuid>>,
     /// A hung disk blocks the whole node.
@@ -76,6 +78,7 @@ impl Lifecycle {
             node: Arc::clone(node),
             disk_usage: Arc::clone(disk_usage),
             log_ends: LogEndReporter::new(node),
+            drainer: Drainer::new(node),
             cordoned: Mutex::new(cordons::cordoned_log_dirs(node)),
             is_blocked: AtomicBool::new(false),
             is_stopping: watch::Sender::new(false),
@@ -104,6 +107,11 @@ impl Lifecycle {
     /// Reports the log ends that the controller asks for. Never returns.
     pub(crate) async fn report_log_ends(&self) {
         self.log_ends.measure_on_request(|| self.request_heartbeat()).await;
+    }
+
+    /// Drains the partitions that the controller asks for. Never returns.
+    pub(crate) async fn drain_on_request(&self) {
+        self.drainer.drain_on_request(|| self.request_heartbeat()).await;
     }
 
     /// Returns once no heartbeat has been answered for `NO_RESPONSE_TIMEOUT`.
@@ -190,7 +198,11 @@ impl Lifecycle {
                 Ok(answer) => {
                     retry = RETRY_INTERVAL;
                     self.answers.send_modify(|answers| *answers += 1);
-                    if is_stopping && !std::mem::replace(&mut has_handed_over, true) {
+                    self.drainer.drain_soon(&answer.to_drain);
+                    if is_stopping
+                        && answer.to_drain.is_empty()
+                        && !std::mem::replace(&mut has_handed_over, true)
+                    {
                         // The next heartbeat makes the controller unlist this broker.
                         self.node.shutdown.run_until_cancelled(self.wait_for_clients()).await;
                     }
@@ -234,6 +246,8 @@ impl Lifecycle {
             offline_log_dirs: offline.map(|dir| dir.id()).collect(),
             cordoned_log_dirs: Some(cordons::cordoned_log_dirs(&self.node)),
             full_log_dirs: self.full_log_dirs(),
+            // A blocked node can send its followers nothing.
+            drained: self.drainer.take_report().filter(|_| !self.is_blocked()),
         };
         if self.node.controller.is_active() {
             if self.disk_usage.is_wanted(heartbeat.id) {
@@ -255,6 +269,9 @@ impl Lifecycle {
         if !heartbeat.full_log_dirs.is_empty() {
             request.unknown_tags.set(tags::FULL_LOG_DIRS, &heartbeat.full_log_dirs);
         }
+        if let Some(drained) = &heartbeat.drained {
+            request.unknown_tags.set(tags::DRAINS, drained);
+        }
         self.log_ends.write_request(&mut request.unknown_tags);
         let response =
             self.node.controller_channel.send(HEARTBEAT_TIMEOUT, HEARTBEAT_VERSION, &request).await?;
@@ -267,6 +284,7 @@ impl Lifecycle {
                 is_caught_up: response.is_caught_up,
                 is_fenced: response.is_fenced,
                 should_shut_down: response.should_shut_down,
+                to_drain: response.unknown_tags.read(tags::DRAINS).unwrap_or_default(),
             }),
             code => Err(code.into()),
         }

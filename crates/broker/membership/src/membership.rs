@@ -61,6 +61,9 @@ impl Service for Membership {
                     lifecycle.report_log_ends().await;
                 },
             );
+            node.spawn_until_shutdown("drains", Arc::clone(&self.lifecycle), |lifecycle| async move {
+                lifecycle.drain_on_request().await;
+            });
             // A restart would lose the proposals in flight, and their partitions make no others until they have a response.
             Task::critical("isr-updates")
                 .spawn(Arc::new(IsrUpdater { node: Arc::clone(node) }).maintain_isrs());

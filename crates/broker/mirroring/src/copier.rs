@@ -9,8 +9,10 @@ use std::time::Duration;
 
 use client::copy::{CopyReader, Fetched, Key};
 use metadata::MirrorStep;
+use model::clamp;
 use network::file_work;
 use network::memory::{Account, Kind};
+use node::clock;
 use tokio::time::{Instant, sleep_until, timeout};
 
 use crate::running::Running;
@@ -69,11 +71,13 @@ impl Copier {
         }
     }
 
-    /// All mirrors together take at most half of the budget's share for remote reads.
+    /// All mirrors together take at most half of the budget's share for remote reads, and a fetch must fit into the backlog of any disk.
     fn fetch_bytes_max(&self) -> usize {
         let mirrors = self.running.node().image().mirrors().count().max(1);
         let allowed =
             (self.memory.budget().reservation_bytes_max(Kind::RemoteReads) / mirrors).min(FETCH_BYTES_MAX);
+        let bounds = self.running.node().log_manager.dirs().iter().map(|dir| dir.device().backlog().bound());
+        let allowed = bounds.map(clamp::size).fold(allowed, usize::min);
         self.running
             .definition()
             .settings
@@ -127,6 +131,7 @@ impl Copier {
         let bytes: usize =
             fetched.iter().filter_map(|it| it.result.as_ref().ok()).map(|chunk| chunk.batches.len()).sum();
         let reserved = self.memory.reservation(Kind::RemoteReads).with_allocated(bytes);
+        self.wait_for_room(&fetched, bytes).await;
         let fetched = fetched.into_iter().map(|it| (it.key.clone(), it)).collect();
         self.work(fetched, PartitionCopy::take).await;
         drop(reserved);
@@ -142,6 +147,15 @@ impl Copier {
             {
                 sleep_until(resumes_at.min(Instant::now() + MAINTENANCE_INTERVAL)).await;
             }
+        }
+    }
+
+    async fn wait_for_room(&self, fetched: &[Fetched], bytes: usize) {
+        let host = self.running.node().replicas.host();
+        if bytes > 0 && !host.admits_all() {
+            let copies = fetched.iter().filter_map(|it| self.partitions.get(&it.key));
+            let partitions: Vec<_> = copies.map(|copy| Arc::clone(copy.partition())).collect();
+            host.wait_for_room(&partitions, bytes, clock::now()).await;
         }
     }
 

@@ -184,4 +184,9 @@ impl Brokers for LiveConfigs {
     fn directory_bars_from_isr(&self, partition: &PartitionImage, id: BrokerId, min_isr: usize) -> bool {
         self.image.load().directory_bars_from_isr(partition, id, min_isr)
     }
+
+    fn yields_to(&self, partition: &PartitionImage, leader: BrokerId, successor: BrokerId) -> bool {
+        let image = self.image.load();
+        image.avoids_leadership(leader) && image.is_replica_fit(partition, successor)
+    }
 }

@@ -9,6 +9,7 @@
 //! The functions hold no policy and do not log: retries, fallbacks and messages belong to the caller.
 
 pub mod allocator;
+pub mod block_device;
 pub mod clock;
 pub mod errno;
 pub mod file;

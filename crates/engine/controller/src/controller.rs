@@ -518,6 +518,7 @@ mod admin;
 mod balancing;
 mod brokers;
 mod delegation_tokens;
+mod draining;
 mod duties;
 mod elections;
 mod governance;

@@ -18,6 +18,7 @@ use metadata::{BrokerImage, MetadataImage};
 use model::{BrokerEpoch, BrokerId, Offset, Uuid};
 use timebase::Monotonic;
 
+use crate::drains::{Drains, PartitionId};
 use crate::handovers::{Candidates, Handovers};
 
 /// The contents of a broker's heartbeat.
@@ -35,6 +36,8 @@ pub struct BrokerHeartbeat {
     pub cordoned_log_dirs: Option<Vec<Uuid>>,
     /// Directories whose disk is full or read-only.
     pub full_log_dirs: Vec<Uuid>,
+    /// The partitions that the broker has just drained. `None` if its handovers need no drain.
+    pub drained: Option<Vec<PartitionId>>,
 }
 
 /// The state change that a heartbeat causes.
@@ -61,6 +64,7 @@ pub(crate) struct SilentMajority {
 #[derive(Debug)]
 pub(crate) struct Sessions {
     pub(crate) handovers: Handovers,
+    pub(crate) drains: Drains,
     session_timeout_ms: i64,
     brokers: BTreeMap<BrokerId, Session>,
     last_checked_at: Monotonic,
@@ -82,8 +86,13 @@ impl Sessions {
     /// Starts a session for every registered broker. Called when the controller becomes active.
     pub(crate) fn new(session_timeout_ms: i64, now: Monotonic, image: &MetadataImage) -> Self {
         let handovers = Handovers::new(session_timeout_ms);
-        let mut sessions =
-            Self { handovers, session_timeout_ms, brokers: BTreeMap::new(), last_checked_at: now };
+        let mut sessions = Self {
+            handovers,
+            drains: Drains::default(),
+            session_timeout_ms,
+            brokers: BTreeMap::new(),
+            last_checked_at: now,
+        };
         for broker in image.brokers().filter(|broker| !broker.fenced) {
             sessions.brokers.insert(broker.id, Session::new(broker.epoch, now));
         }
@@ -103,6 +112,7 @@ impl Sessions {
         session.last_contact = session.last_contact.max(now);
         session.metadata_offset = session.metadata_offset.max(heartbeat.metadata_offset);
         session.has_all_dirs_online = heartbeat.offline_log_dirs.is_empty();
+        self.drains.report(heartbeat.id, heartbeat.drained.as_deref(), now);
     }
 
     /// Returns the brokers that report no offline log directory. A directory that such a broker has not registered was replaced or

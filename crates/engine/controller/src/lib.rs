@@ -12,6 +12,7 @@ mod config_rules;
 mod configured_voters;
 mod controller;
 mod decision;
+mod drains;
 mod export;
 mod fencing;
 mod handovers;
@@ -62,6 +63,7 @@ pub use controller::{
     HeartbeatReply, NewestSnapshot, QuorumDescription, ReplicaProgress, SnapshotChunk, SnapshotFetch,
     UNDELETE_STEP_DELAY_MS,
 };
+pub use drains::PartitionId;
 pub use export::{Compatibility, ExportError, MetadataExport};
 pub use fencing::BrokerHeartbeat;
 pub use join_marker::{JOIN_MARKER, write_join_marker};

@@ -11,6 +11,7 @@
 //! has changed, so idle partitions cost nothing. The next fetch does not wait for the fsync: durable ends are
 //! reported while it is outstanding (`unflushed.rs`). Nor does it wait for a checkpoint (`log_starts.rs`), or for a partition that is busy.
 
+mod backlog;
 mod disk_work;
 mod endpoint;
 mod log_starts;
@@ -25,6 +26,7 @@ use model::{LeaderEpoch, Millis, Offset};
 use tokio::time::{Instant, sleep, sleep_until};
 
 use crate::follower::FetchPosition;
+use crate::partition::admission::SMALL_WRITE_BYTES_MAX;
 use crate::partition::restarting::Restart;
 use crate::partition::{Partition, PartitionError};
 use crate::throttle::Rate;
@@ -48,8 +50,6 @@ const CONDEMNED_CHECK_INTERVAL: Duration = Duration::from_secs(10);
 
 /// A response with this many record bytes suggests that the leader has more, so fetching continues during the fsync even without reports.
 const BUSY_BYTES: usize = 128 << 10;
-/// Maximum number of fetched bytes that may be awaiting an fsync.
-const UNFLUSHED_BYTES_MAX: usize = 16 << 20;
 
 /// Minimum pause of a throttled partition. Each pause takes it out of the fetch session and puts it back.
 const THROTTLED_MIN: Duration = Duration::from_millis(50);
@@ -69,7 +69,9 @@ struct Followed {
     leader_high_watermark: Option<Offset>,
     /// The rate at which the requested records are charged to the follower throttle.
     rate: Option<Rate>,
-    /// When the partition last received throttled records.
+    /// The last response with records for this partition had many. See `backlog.rs`.
+    is_bulk: bool,
+    /// When the partition last received throttled or bulk records.
     served_at: Option<Instant>,
     stuck: Option<Stuck>,
 }
@@ -183,6 +185,7 @@ impl<E: LeaderEndpoint> Fetcher<E> {
                         failures: 0,
                         leader_high_watermark: None,
                         rate: None,
+                        is_bulk: false,
                         served_at: None,
                         stuck: None,
                     };
@@ -219,6 +222,7 @@ impl<E: LeaderEndpoint> Fetcher<E> {
         });
         let mut changed = Vec::new();
         let mut refused = Vec::new();
+        let mut has_bulk_returned = false;
         let mut dirty = std::mem::take(&mut self.dirty);
         dirty.sort_unstable();
         dirty.dedup();
@@ -239,10 +243,13 @@ impl<E: LeaderEndpoint> Fetcher<E> {
                     continue;
                 }
             };
-            if let Some(pause) = followed.throttle(position.offset) {
+            if let Some(pause) =
+                followed.throttle(position.offset).or_else(|| followed.disk_pause(self.clock))
+            {
                 self.suspend(key, now + pause);
                 continue;
             }
+            has_bulk_returned |= followed.is_bulk && followed.requested.is_none();
             // Other partitions may use up the rate, and the leader serves this one for as long as it is in the session.
             if followed.rate.is_some() {
                 self.dirty.push(key);
@@ -257,8 +264,8 @@ impl<E: LeaderEndpoint> Fetcher<E> {
                 });
             }
         }
-        if !self.dirty.is_empty() {
-            // Throttled partitions leave the session for each pause, and the leader queues them in the order of their return.
+        if !self.dirty.is_empty() || has_bulk_returned {
+            // Throttled and bulk partitions leave the session for each pause, and the leader queues them in the order of their return.
             changed.sort_by_cached_key(|fetch| self.partitions.get(&fetch.key).and_then(|it| it.served_at));
         }
         refused.into_iter().for_each(|(key, error)| self.refused(key, &error));
@@ -397,8 +404,9 @@ impl<E: LeaderEndpoint> Fetcher<E> {
             };
             received += records.len();
             followed.partition.record_fetched_bytes(records.len(), followed.rate);
-            if followed.rate.is_some() && !records.is_empty() {
-                followed.served_at = Some(Instant::now());
+            if !records.is_empty() {
+                followed.is_bulk = records.len() > SMALL_WRITE_BYTES_MAX;
+                followed.served_at = (followed.is_bulk || followed.rate.is_some()).then(Instant::now);
             }
             followed.leader_high_watermark = Some(offsets.high_watermark);
             let (partition, leader_epoch) = (Arc::clone(&followed.partition), followed.leader_epoch);
@@ -459,6 +467,7 @@ impl<E: LeaderEndpoint> Fetcher<E> {
     async fn take(&mut self, fetched: Vec<Fetched>) {
         let received = self.append(&fetched).await;
         self.restart_together(&fetched).await;
+        self.yield_to_disks(&fetched).await;
         for Fetched { key, answer } in fetched {
             let Some(followed) = self.partitions.get(&key) else { continue };
             let (partition, epoch, clock) =
@@ -487,8 +496,7 @@ impl<E: LeaderEndpoint> Fetcher<E> {
         // The next fetch states how much has been fsynced by then.
         self.dirty.extend(self.unflushed.keys());
         // A leader of an older version takes no reports. Waiting lets one round trip acknowledge the records.
-        let awaits_fsync = received < BUSY_BYTES && self.endpoint.reporter().is_none();
-        if self.unflushed.add_bytes(received) > UNFLUSHED_BYTES_MAX || awaits_fsync {
+        if received < BUSY_BYTES && self.endpoint.reporter().is_none() {
             wait_until_durable(self.unflushed.take()).await;
         }
     }

@@ -19,7 +19,9 @@ pub mod throttle;
 pub mod topic_settings;
 
 pub use fetcher::{Fetched, Fetcher, LeaderEndpoint, PartitionFetch};
+pub use partition::admission::WriterQueues;
 pub use partition::contacts::FollowerContacts;
+pub use partition::drain::EarlyAcks;
 pub use partition::isr_changes::IsrChanges;
 pub use partition::unflushed_partitions::UnflushedPartitions;
 pub use partition::watch::{Watch, WatchCallback, Watching};

@@ -4,6 +4,7 @@
 //! restarted across an fsync. The log is opened on first use, so that a broker with many idle partitions starts at once and uses
 //! few resources.
 
+pub mod admission;
 mod busy;
 mod committed;
 mod compaction;
@@ -11,6 +12,7 @@ mod consumer_view;
 pub mod contacts;
 mod copying;
 mod deleting;
+pub mod drain;
 mod error;
 mod following;
 pub mod isr_changes;
@@ -50,8 +52,10 @@ use crate::counters::PartitionCounters;
 use crate::leader::{Effect, Effects, Event, Leader};
 use crate::throttle::{ReplicationThrottles, TopicThrottles};
 use crate::topic_settings::TopicSettings;
+use admission::WriterQueues;
 pub use consumer_view::{ConsumerView, Filler};
 use contacts::FollowerContacts;
+use drain::EarlyAcks;
 pub use error::PartitionError;
 pub use following::LeaderOffsets;
 use isr_changes::IsrChanges;
@@ -81,6 +85,8 @@ pub struct Host {
     pub isr_changes: IsrChanges,
     /// Queue of partitions with written records that still need a flush request.
     pub unflushed_partitions: UnflushedPartitions,
+    pub writer_queues: WriterQueues,
+    pub early_acks: EarlyAcks,
     pub throttles: ReplicationThrottles,
     pub follower_contacts: FollowerContacts,
     /// `replica.lag.time.max.ms`
@@ -112,6 +118,11 @@ pub trait Brokers: Send + Sync + fmt::Debug {
 
     /// Returns whether a full or replaced disk keeps the replica on broker `id` out of the partition's ISR.
     fn directory_bars_from_isr(&self, _partition: &PartitionImage, _id: BrokerId, _min_isr: usize) -> bool {
+        false
+    }
+
+    /// Returns whether `leader` is in maintenance or leaving, and `successor` would lead instead if it were in sync.
+    fn yields_to(&self, _partition: &PartitionImage, _leader: BrokerId, _successor: BrokerId) -> bool {
         false
     }
 }
@@ -147,8 +158,10 @@ struct State {
     is_queued_for_flush: bool,
     /// The partition is queued in the host's `follower_contacts`.
     is_queued_for_contacts: bool,
-    /// End offset of the records that this leader acknowledged without waiting for their commit (`acks=0` or `acks=1`).
+    /// End offset of the records that this broker acknowledged without waiting for their commit (`acks=0` or `acks=1`).
     early_acknowledged_end: Offset,
+    /// A drain pauses such writes until this time.
+    paused_until: Option<Monotonic>,
 }
 
 impl State {
@@ -162,6 +175,7 @@ impl State {
             is_queued_for_flush: false,
             is_queued_for_contacts: false,
             early_acknowledged_end: Offset(0),
+            paused_until: None,
         }
     }
 
@@ -306,6 +320,10 @@ impl Partition {
         let mut state = self.leading(LeaderEpoch::NONE, now)?;
         state.admit(writer)?;
         let leader_epoch = state.leader_epoch();
+        // The drain has begun since the writer was admitted.
+        if !is_awaited && self.pauses_early_acks(&state) {
+            return Err(PartitionError::NotLeader { leader_id: None, leader_epoch });
+        }
         // A consumer that has caught up with the high watermark waits for these records too.
         let high_watermark = state.open.as_ref().map_or(Offset(0), OpenPartition::high_watermark);
         let is_commit_awaited = is_awaited || state.waiters.watchers.await_commit(high_watermark);
@@ -325,11 +343,18 @@ impl Partition {
         let log_end_offset = log.log_end_offset();
         drop(log);
         let effects = open.step(Event::Appended { log_end_offset, bytes, is_awaited: is_commit_awaited });
+        let is_flush_due = open.leader().is_some_and(Leader::needs_flush_request)
+            && open.log.dir().device().backlog().is_flush_due(bytes);
         if !is_awaited {
             state.early_acknowledged_end = log_end_offset;
+            self.host.early_acks.note();
         }
         self.apply_effects(&mut state, effects);
         state.waiters.watchers.moved(FetchIsolation::LogEnd, log_end_offset);
+        drop(state);
+        if is_flush_due {
+            self.host.flush_unrequested();
+        }
         Ok((info, bytes))
     }
 

@@ -272,7 +272,7 @@ impl ReplicaManager {
 
     /// Requests a flush of written records that no client waited for.
     pub fn flush_unrequested(&self) {
-        self.host.unflushed_partitions.take().iter().for_each(|partition| partition.flush_unrequested());
+        self.host.flush_unrequested();
     }
 
     /// Checks all partitions for lagging followers. Call this several times per `replica.lag.time.max.ms`.

@@ -89,6 +89,8 @@ pub(crate) fn host(log_manager: Arc<LogManager>, config: &LogConfig) -> Arc<Host
         brokers: Arc::new(Cluster(config.clone())),
         isr_changes: IsrChanges::default(),
         unflushed_partitions: UnflushedPartitions::default(),
+        writer_queues: crate::WriterQueues::default(),
+        early_acks: crate::EarlyAcks::default(),
         throttles: ReplicationThrottles::default(),
         follower_contacts: FollowerContacts::new(9_000),
         lag_time_max_ms: 30_000,

@@ -96,6 +96,8 @@ pub struct TailId {
     pub len: usize,
     /// The number of times that the log had been truncated.
     pub truncations: u64,
+    /// The number of bytes that had been appended to the open log, including this tail.
+    pub appended_bytes: u64,
 }
 
 /// The sizes by which the journal decides whether to take a tail, in bytes.

@@ -9,6 +9,7 @@
 //! Threads that serve connections may only make calls that do not block on the disk; see [`serving`].
 
 mod device;
+mod disk_backlog;
 mod file_cache;
 pub(crate) mod in_memory;
 mod map_cache;
@@ -17,6 +18,7 @@ pub mod mapped_reads;
 pub mod read_limit;
 mod real_fs;
 pub mod serving;
+mod stall_detector;
 mod watched_fs;
 mod write_queue;
 
@@ -31,6 +33,7 @@ use bytes::Bytes;
 use model::{Millis, clamp};
 
 pub use device::{CHECK_INTERVAL, Device};
+pub use disk_backlog::{BackgroundWriter, DiskBacklog, Writer};
 pub(crate) use file_cache::Descriptor;
 pub use file_cache::{FileCache, FileSlot};
 pub use map_cache::MapCache;
@@ -159,6 +162,10 @@ pub trait Fs: Send + Sync + Debug {
     fn file_identities(&self, _path: &Path) -> Vec<String> {
         Vec::new()
     }
+    /// Returns the counter of the disk that holds `path`, if the system has one.
+    fn write_counter(&self, _path: &Path) -> Option<Arc<dyn WriteCounter>> {
+        None
+    }
     /// Reports the duration of a flush round, for metrics.
     fn observe_flush(&self, _duration: Duration) {}
     /// Reads the clock that times flush rounds. With a constant clock, rounds do not overlap, and the flusher never gathers them.
@@ -187,6 +194,12 @@ pub trait Fs: Send + Sync + Debug {
     fn reserve_bytes(&self) -> u64 {
         0
     }
+}
+
+/// Shows that a disk makes progress during a long sync.
+pub trait WriteCounter: Send + Sync + Debug {
+    /// Returns the bytes of all writes that the disk has completed, for any process. Does not wait for the disk.
+    fn written_bytes(&self) -> Option<u64>;
 }
 
 /// An open file. It is closed when the last reference is dropped.

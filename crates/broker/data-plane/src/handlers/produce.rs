@@ -1,7 +1,8 @@
 //! Produce, versions 3 to 13.
 //!
 //! Stage 1 validates and appends each partition's batch, in connection order (`append.rs`). It moves to the compute pool if
-//! decompression is slow (`validation.rs`), or records need more than a look-up in the schema registry (`schemas.rs`).
+//! decompression is slow (`validation.rs`), or records need more than a look-up in the schema registry (`schemas.rs`). Before it begins, the
+//! request may have to wait for a busy disk or a handover (`admission.rs`).
 //!
 //! With `acks=all`, stage 2 waits until the high watermark has passed the records (`commit.rs`); the connection's later
 //! requests may start meanwhile. With `acks=0` there is no response, so an error is signalled by closing the connection.
@@ -17,6 +18,7 @@
 //! As an Ottla extension, a request may carry copies of another cluster's batches, which keep their offsets
 //! (`copies.rs`). A batch for a mirror topic is refused, or sent to the mirror's source (`mirrored.rs`).
 
+mod admission;
 mod append;
 mod appender;
 mod commit;
@@ -105,7 +107,17 @@ fn check_request(context: &RequestContext, request: &ProduceRequest) -> Result<(
     }
 }
 
-fn start(context: Context, request: ProduceRequest, refusals: Refusals) -> Reply {
+fn start(context: Context, request: ProduceRequest, mut refusals: Refusals) -> Reply {
+    if refusals.request.is_some() || context.node.replicas.host().admits_all() {
+        return start_admitted(context, request, refusals);
+    }
+    Reply::Deferred(context.scheduler().timed(Box::pin(async move {
+        refusals.request = admission::wait(&context, &request).await.err();
+        start_admitted(context, request, refusals)
+    })))
+}
+
+fn start_admitted(context: Context, request: ProduceRequest, refusals: Refusals) -> Reply {
     context.scheduler().run_or_defer(Lane::Heavy, Box::pin(produce(context, request, refusals)))
 }
 
@@ -163,14 +175,17 @@ fn reply_when_committed(
     Reply::Overlapping { response: Box::pin(async move { job.await.flatten() }), muted_for }
 }
 
+fn look_up_topic(context: &RequestContext, name: &str, id: Uuid) -> Option<Arc<Topic>> {
+    let replicas = &context.node.replicas;
+    if context.api_version >= TOPIC_IDS_SINCE { replicas.topic_by_id(id) } else { replicas.topic(name) }
+}
+
 /// Returns the topic, if the client may write to it.
 fn find_topic(context: &RequestContext, name: &str, id: Uuid) -> Result<Arc<Topic>, ErrorCode> {
-    let replicas = &context.node.replicas;
-    let topic = if context.api_version >= TOPIC_IDS_SINCE {
-        Some(replicas.topic_by_id(id).ok_or(ErrorCode::UnknownTopicId)?)
-    } else {
-        replicas.topic(name)
-    };
+    let topic = look_up_topic(context, name, id);
+    if topic.is_none() && context.api_version >= TOPIC_IDS_SINCE {
+        return Err(ErrorCode::UnknownTopicId);
+    }
     if !context.may(ResourceType::Topic, topic.as_ref().map_or(name, |topic| &topic.name)) {
         return Err(ErrorCode::TopicAuthorizationFailed);
     }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::time::Duration;
 
 use model::{BrokerId, Offset, Uuid};
 use node::{Node, clock};
@@ -18,6 +19,8 @@ const BACKOFF_MS_MIN: i64 = 1_000;
 const BACKOFF_MS_MAX: i64 = 60_000;
 /// Time for which readers retry while a replica that may have a copy does not respond. They get an error afterwards.
 const UNREACHABLE_MS_MAX: i64 = 300_000;
+/// Time that the followers get to copy the records with `acks=0` or `acks=1` before one of them takes over.
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The result of a directory's last repairs.
 #[derive(Debug, Default)]
@@ -159,7 +162,7 @@ impl Repairer {
         if damage.to > log.high_watermark()
             && let Some(successor) = self.finder.others_in_sync(log).first()
         {
-            return self.hand_over(log, *successor);
+            return self.elect(log, *successor);
         }
         self.drop_lost_beginning(log, damage).is_some()
     }
@@ -203,6 +206,13 @@ impl Repairer {
 
     /// Lets `successor` serve the readers during the repair, if this broker leads. Returns whether it did; the repair does not depend on it.
     fn hand_over(&self, log: &ManagedLog, successor: BrokerId) -> bool {
+        let partition = (log.topic_id(), log.partition().partition);
+        wait_for(&self.node, membership::drain_within(&self.node, partition, DRAIN_TIMEOUT)) == Some(true)
+            && self.elect(log, successor)
+    }
+
+    /// Like [`Self::hand_over`], for a leader that cannot send its followers the records that they lack.
+    fn elect(&self, log: &ManagedLog, successor: BrokerId) -> bool {
         let partition = (log.topic_id(), log.partition().partition);
         let is_done =
             wait_for(&self.node, membership::hand_over(&self.node, partition, successor)) == Some(true);

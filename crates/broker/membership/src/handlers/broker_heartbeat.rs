@@ -4,7 +4,8 @@
 //! - 1 (KIP-858): log directories that have failed; their partitions get other leaders.
 //! - 2 (KIP-1066): cordoned log directories, which get no new partitions.
 //! - A tagged field that Kafka does not have lists the log directories whose disk is full. Another, in the response, asks
-//!   the broker to report its disk usage. A third carries log ends for unclean elections.
+//!   the broker to report its disk usage. A third carries log ends for unclean elections, and a fourth the partitions to drain
+//!   before a handover.
 
 use std::ops::RangeInclusive;
 
@@ -37,6 +38,7 @@ async fn heartbeat(
         offline_log_dirs: request.offline_log_dirs,
         cordoned_log_dirs: request.cordoned_log_dirs,
         full_log_dirs: request.unknown_tags.read(tags::FULL_LOG_DIRS).unwrap_or_default(),
+        drained: request.unknown_tags.read(tags::DRAINS),
     };
     match context.node.controller.broker_heartbeat(&heartbeat).await {
         Ok(answer) => {
@@ -48,6 +50,9 @@ async fn heartbeat(
             };
             if context.service.disk_usage.is_wanted(heartbeat.id) {
                 response.unknown_tags.mark(tags::DISK_USAGE_WANTED);
+            }
+            if !answer.to_drain.is_empty() {
+                response.unknown_tags.set(tags::DRAINS, &answer.to_drain);
             }
             let broker = (heartbeat.id, heartbeat.epoch);
             log_ends::answer(&context.node, broker, &request.unknown_tags, &mut response.unknown_tags);

@@ -94,6 +94,10 @@ impl PartitionCopy {
         }
     }
 
+    pub(super) fn partition(&self) -> &Arc<Partition> {
+        &self.led.partition
+    }
+
     pub(super) fn continues_as(&self, led: &Led) -> bool {
         (self.led.id(), self.led.epoch, self.led.state.generation)
             == (led.id(), led.epoch, led.state.generation)

@@ -19,7 +19,8 @@ use node::peers::Peers;
 use node::publisher::BrokerPublisher;
 use parking_lot::Mutex;
 use replication::{
-    FollowerContacts, Host, IsrChanges, ReplicaManager, ReplicationThrottles, UnflushedPartitions,
+    EarlyAcks, FollowerContacts, Host, IsrChanges, ReplicaManager, ReplicationThrottles, UnflushedPartitions,
+    WriterQueues,
 };
 use storage::fs::Fs;
 use storage::fs::serving::run_blocking;
@@ -190,6 +191,8 @@ fn replica_manager(
         brokers: Arc::clone(live) as _,
         isr_changes: IsrChanges::default(),
         unflushed_partitions: UnflushedPartitions::default(),
+        writer_queues: WriterQueues::default(),
+        early_acks: EarlyAcks::default(),
         throttles: ReplicationThrottles::default(),
         follower_contacts: FollowerContacts::new(
             i64::from(config.get_int(keys::BROKER_SESSION_TIMEOUT_MS)).max(FOLLOWER_TIMEOUT_MS_MIN),

@@ -74,7 +74,7 @@ impl Controller {
             if !results.is_empty() {
                 tokio::task::yield_now().await;
             }
-            let decided = self.command(|image| decide(image, batch)).await;
+            let decided = self.handover_command(|image| decide(image, batch)).await;
             results.extend(decided.unwrap_or_else(|error| vec![Err(error); batch.len()]));
         }
         results

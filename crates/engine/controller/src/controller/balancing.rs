@@ -22,7 +22,7 @@ impl Controller {
         ids: &BTreeSet<BrokerId>,
         validate_only: bool,
     ) -> Result<(), ApiError> {
-        let decided = self.command(|image| {
+        let decided = self.handover_command(|image| {
             let now = (self.options.clock)();
             let mut decision =
                 change_node_state::decide(image, self.rules(), &self.voters(), now, change, ids);
@@ -40,7 +40,7 @@ impl Controller {
     /// # Errors
     /// The records could not be committed.
     pub async fn start_moves(&self, moves: &[PlannedMove], default_rate: i64) -> Result<usize, ApiError> {
-        self.command(|image| move_replicas::start(image, self.rules(), moves, default_rate)).await
+        self.handover_command(|image| move_replicas::start(image, self.rules(), moves, default_rate)).await
     }
 
     /// Abandons the controller's own moves that cannot finish, such as those to a `lost` broker, including the growth of internal topics. Returns

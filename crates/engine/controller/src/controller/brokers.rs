@@ -1,7 +1,7 @@
 //! Requests from brokers: registration, heartbeats, ISR changes and shutdown.
 
 use metadata::MetadataImage;
-use model::{ApiError, BrokerEpoch, BrokerId, ErrorCode, LeaderEpoch, Offset, clamp};
+use model::{ApiError, BrokerEpoch, BrokerId, ErrorCode, LeaderEpoch, Offset, Uuid, clamp};
 
 use super::{Controller, to_api_error};
 use crate::commands::alter_partition::{self, IsrChange, IsrChanged};
@@ -10,18 +10,21 @@ use crate::commands::{
     controlled_shutdown, cordon_log_dirs, fence_brokers, full_log_dirs, raise_internal_topics,
     restored_cluster, unfence_broker,
 };
+use crate::drains::PartitionId;
 use crate::fencing::{BrokerHeartbeat, Sessions, Transition};
 use crate::limits::check_node_lists;
 use crate::rewind::skip_producer_ids;
 
 /// The controller's view of a broker, returned for a heartbeat.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct HeartbeatReply {
     /// Whether the broker has applied the metadata up to its own registration.
     pub is_caught_up: bool,
     pub is_fenced: bool,
     /// Whether the broker may stop now.
     pub should_shut_down: bool,
+    /// The partitions whose handover waits until the broker has drained them.
+    pub to_drain: Vec<PartitionId>,
 }
 
 impl Controller {
@@ -133,11 +136,7 @@ impl Controller {
         let rules = self.rules();
         let full = &heartbeat.full_log_dirs;
         if !full.is_empty() || !broker.full_log_dirs.is_empty() {
-            let partitions =
-                self.urgent_command(|image| full_log_dirs::decide(image, rules, (id, epoch), full)).await?;
-            if partitions > 0 {
-                tracing::warn!(broker = %id, partitions, "removed a broker from ISRs because its disk is stalled or refuses writes");
-            }
+            self.leave_full_dirs((id, epoch), full).await?;
         }
         match transition {
             Transition::Stay => {}
@@ -148,19 +147,48 @@ impl Controller {
             Transition::Fence | Transition::ShutDown => {
                 self.urgent_command(|image| fence_brokers::decide(image, rules, &[(id, epoch)])).await?;
             }
-            Transition::StartControlledShutdown => {
-                self.urgent_command(|image| controlled_shutdown::decide(image, rules, (id, epoch))).await?;
-                let image = self.image();
-                self.with_sessions(term, &image, |sessions| sessions.shutdown_started(id, image.offset()));
-                tracing::info!(broker = %id, "broker entered controlled shutdown; its leaderships were handed over");
-            }
+            Transition::StartControlledShutdown => self.maybe_start_shutdown(term, (id, epoch)).await?,
         }
         let image = self.image();
         Ok(HeartbeatReply {
             is_caught_up: heartbeat.metadata_offset.0 >= epoch.0,
             is_fenced: image.broker(id).is_none_or(|broker| broker.fenced),
             should_shut_down: transition == Transition::ShutDown,
+            to_drain: self.with_drains(&image, |drains, now| drains.pending(id, now)),
         })
+    }
+
+    /// Takes a broker's replicas in `full` out of their ISRs. A partition that it has yet to drain waits for a later heartbeat.
+    async fn leave_full_dirs(&self, broker: (BrokerId, BrokerEpoch), full: &[Uuid]) -> Result<(), ApiError> {
+        let decide = |image: &MetadataImage| {
+            let mut decision = full_log_dirs::decide(image, self.rules(), broker, full);
+            let undrained =
+                self.with_drains(image, |drains, now| drains.withhold(image, &mut decision.records, now));
+            decision.answer -= undrained.len();
+            decision
+        };
+        let partitions = self.urgent_command(decide).await?;
+        if partitions > 0 {
+            tracing::warn!(broker = %broker.0, partitions, "removed a broker from ISRs because its disk is stalled or refuses writes");
+        }
+        Ok(())
+    }
+
+    /// Hands over a broker's leaderships if it has drained them all. Otherwise its next heartbeat asks again.
+    async fn maybe_start_shutdown(
+        &self,
+        term: LeaderEpoch,
+        broker: (BrokerId, BrokerEpoch),
+    ) -> Result<(), ApiError> {
+        let decide = |image: &MetadataImage| {
+            self.unless_undrained(image, controlled_shutdown::decide(image, self.rules(), broker))
+        };
+        if self.urgent_command(decide).await?.is_ok() {
+            let image = self.image();
+            self.with_sessions(term, &image, |sessions| sessions.shutdown_started(broker.0, image.offset()));
+            tracing::info!(broker = %broker.0, "broker entered controlled shutdown; its leaderships were handed over");
+        }
+        Ok(())
     }
 
     /// Runs `ask` on this term's broker sessions. A new term gives every broker a new session.

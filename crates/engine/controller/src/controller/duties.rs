@@ -39,16 +39,31 @@ impl Controller {
     /// Runs the background tasks whenever this node is the active controller, for as long as the future is
     /// polled.
     pub async fn run_duties(self: Arc<Self>) {
-        let options = &self.options.duties;
-        let session_timeout_ms = clamp::unsigned(options.broker_session_timeout_ms);
+        let session_timeout_ms = clamp::unsigned(self.options.duties.broker_session_timeout_ms);
         let interval =
             Duration::from_millis(session_timeout_ms / 10).clamp(POLL_INTERVAL_MIN, POLL_INTERVAL_MAX);
-        let mut balance = Ticker::every(options.leader_imbalance_check_interval.unwrap_or(Duration::MAX));
+        // Balancing can wait seconds for a drain, which must not delay the fencing of a broker.
+        tokio::join!(self.keep_leaders_balanced(interval), self.run_quick_duties(interval));
+    }
+
+    async fn keep_leaders_balanced(&self, interval: Duration) {
+        let mut balance =
+            Ticker::every(self.options.duties.leader_imbalance_check_interval.unwrap_or(Duration::MAX));
+        let mut has_more_elections = false;
+        loop {
+            tokio::time::sleep(interval).await;
+            if self.is_active() && (balance.advance_and_check(interval) || has_more_elections) {
+                has_more_elections = self.balance_leaders().await;
+            }
+        }
+    }
+
+    async fn run_quick_duties(&self, interval: Duration) {
+        let options = &self.options.duties;
         let mut internal = Ticker::every(INTERNAL_TOPICS_INTERVAL);
         let mut tokens = Ticker::every(options.expired_tokens_check_interval);
         // Spares an idle cluster the search for partitions without a leader.
         let mut all_led_at = None;
-        let mut has_more_elections = false;
         loop {
             tokio::time::sleep(interval).await;
             if !self.is_active() {
@@ -57,9 +72,6 @@ impl Controller {
             self.fence_expired_brokers().await;
             self.purge_deleted_topics().await;
             self.drop_obsolete_node_states().await;
-            if balance.advance_and_check(interval) || has_more_elections {
-                has_more_elections = self.balance_leaders().await;
-            }
             let image = self.image();
             if all_led_at != Some(image.offset()) {
                 let mut partitions = image.topics().flat_map(|topic| &topic.partitions);
@@ -93,7 +105,7 @@ impl Controller {
         let now = (self.options.monotonic_clock)();
         let paused = self.with_sessions(term, &self.image(), |sessions| sessions.handovers.paused(now));
         let balanced =
-            self.urgent_command(|image| balance_leaders::decide(image, self.rules(), &paused, limit)).await;
+            self.handover_command(|image| balance_leaders::decide(image, self.rules(), &paused, limit)).await;
         let is_cut_short = balanced == Ok(limit);
         report("moved leadership back to the preferred replicas", balanced);
         is_cut_short

@@ -28,6 +28,7 @@ fn heartbeat(id: i32, metadata_offset: i64) -> BrokerHeartbeat {
         offline_log_dirs: Vec::new(),
         cordoned_log_dirs: None,
         full_log_dirs: Vec::new(),
+        drained: None,
     }
 }
 

@@ -18,8 +18,6 @@ use crate::partition::{Partition, Signal};
 #[derive(Debug, Default)]
 pub(super) struct Unflushed {
     partitions: HashMap<PartitionKey, Entry>,
-    /// Fetched since `partitions` was last empty.
-    bytes: usize,
     signal: Arc<Signal>,
     /// The report that is being sent.
     advanced: Vec<(PartitionKey, Offset)>,
@@ -56,15 +54,6 @@ impl Unflushed {
 
     pub(super) fn remove(&mut self, key: PartitionKey) {
         self.partitions.remove(&key);
-        if self.partitions.is_empty() {
-            self.bytes = 0;
-        }
-    }
-
-    /// Counts fetched bytes, and returns an upper bound on those that are not durable.
-    pub(super) fn add_bytes(&mut self, bytes: usize) -> usize {
-        self.bytes = if self.partitions.is_empty() { 0 } else { self.bytes + bytes };
-        self.bytes
     }
 
     /// Records the durable end that the next fetch states.
@@ -78,7 +67,6 @@ impl Unflushed {
 
     /// Removes all partitions, and returns each with the end offset to wait for.
     pub(super) fn take(&mut self) -> Vec<(Arc<Partition>, Offset)> {
-        self.bytes = 0;
         self.partitions.drain().map(|(_, entry)| (entry.partition, entry.end)).collect()
     }
 

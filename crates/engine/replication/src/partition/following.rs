@@ -264,6 +264,7 @@ impl Partition {
         drop(log);
         if self.discard_if_incomplete(open, Truncation { diverging, offset, is_electable }, now)? {
             limit(open, Offset(0));
+            self.note_truncated(&mut state, end_before, offset.min(end_before));
             return Ok(());
         }
         let end = open.log.truncate_to(offset).map_err(|error| {
@@ -281,9 +282,13 @@ impl Partition {
         }
         let is_ordered = self.host.configs.truncation(self.topic_id, self.id.partition).is_some();
         if end.max(start_before) < high_watermark && !is_ordered {
-            tracing::warn!(partition = %self.id, %high_watermark, to = %end, "truncated committed records after an unclean leader election");
+            let records = high_watermark.0 - end.max(start_before).0;
+            tracing::warn!(partition = %self.id, records, %high_watermark, to = %end, "truncated committed records after an unclean leader election");
         }
         limit(open, end);
+        if !is_ordered {
+            self.note_truncated(&mut state, end_before, end);
+        }
         Ok(())
     }
 

@@ -90,9 +90,7 @@ impl Partition {
             return;
         }
         let host = &self.host;
-        if image.leader != Some(host.node_id) {
-            state.early_acknowledged_end = Offset(0);
-        }
+        state.paused_until = None;
         // A log that must be truncated is opened again on its next use, which may block.
         if let Some(mut open) = state.open.take().filter(|_| self.ordered_truncation(state).is_none()) {
             let config = self.leader_config(state);

@@ -108,6 +108,11 @@ impl Partition {
         if let Some(refetch) = self.check_tombstones(&state, replica, request)? {
             return Ok(refetch);
         }
+        let is_eligible = is_member
+            || has_deletions
+                && !is_excluded
+                && self.host.brokers.is_eligible(replica.id, replica.broker_epoch)
+                && !self.join_awaits_drain(&mut state, replica.id, request.offset);
         let open = self.open_mut(&mut state)?;
         let fetch = FollowerFetch {
             id: replica.id,
@@ -115,10 +120,7 @@ impl Partition {
             durable_end: replica.durable_end.min(request.offset),
             log_start_offset: replica.log_start_offset,
             broker_epoch: replica.broker_epoch,
-            is_eligible: is_member
-                || has_deletions
-                    && !is_excluded
-                    && self.host.brokers.is_eligible(replica.id, replica.broker_epoch),
+            is_eligible,
             is_throttled,
             now: (self.host.monotonic_clock)(),
         };
@@ -192,8 +194,7 @@ impl Partition {
             leader_epoch: state.leader_epoch(),
             partition_epoch: isr.partition_epoch(),
             isr: isr.proposed()?,
-            may_hand_over: isr.is_dropping_silent()
-                && state.early_acknowledged_end <= leader.high_watermark(),
+            may_hand_over: isr.is_dropping_silent() && self.is_drained(&state),
         })
     }
 

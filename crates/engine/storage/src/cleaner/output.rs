@@ -7,7 +7,7 @@ use model::{BatchHeader, Millis, Offset};
 
 use super::Pace;
 use crate::error::StorageError;
-use crate::fs::File;
+use crate::fs::{BackgroundWriter, DiskBacklog, File};
 use crate::gaps::GapIndexWriter;
 use crate::location::LogLocation;
 use crate::segment::Segment;
@@ -15,7 +15,7 @@ use crate::txn_index::AbortedTxn;
 
 /// Bytes buffered before a write.
 const WRITE_BYTES: usize = 1 << 20;
-/// Bytes written between syncs. Syncing a whole segment at once would delay the syncs of appends for a long
+/// Bytes written between syncs, at most. Syncing a whole segment at once would delay the syncs of appends for a long
 /// time.
 const SYNC_BYTES: u64 = 16 << 20;
 
@@ -25,7 +25,7 @@ pub(crate) struct Output<'a> {
     file: Arc<dyn File>,
     gap_index: GapIndexWriter,
     pending: Vec<u8>,
-    unsynced_bytes: u64,
+    writer: BackgroundWriter<'a>,
     interval_bytes: i32,
     pace: &'a dyn Pace,
 }
@@ -37,6 +37,7 @@ impl<'a> Output<'a> {
         interval_bytes: i32,
         now: Millis,
         pace: &'a dyn Pace,
+        backlog: &'a DiskBacklog,
     ) -> Result<Self, StorageError> {
         // An earlier process may have left the end of its swap unsynced. A power loss could then bring back its `.swap` files beside
         // these, and startup would throw them away.
@@ -46,7 +47,8 @@ impl<'a> Output<'a> {
         segment.remove()?;
         let file = segment.create_file()?;
         let gap_index = GapIndexWriter::new(location, base_offset);
-        Ok(Self { segment, file, gap_index, pending: Vec::new(), unsynced_bytes: 0, interval_bytes, pace })
+        let writer = BackgroundWriter::new(backlog);
+        Ok(Self { segment, file, gap_index, pending: Vec::new(), writer, interval_bytes, pace })
     }
 
     pub(crate) fn push(&mut self, header: &BatchHeader, batch: &[u8]) -> Result<(), StorageError> {
@@ -63,11 +65,7 @@ impl<'a> Output<'a> {
         let bytes = self.pending.len() as u64;
         let position = self.segment.size - bytes;
         self.file.write_at(&[IoSlice::new(&self.pending)], position).map_err(failed)?;
-        self.unsynced_bytes += bytes;
-        if self.unsynced_bytes >= SYNC_BYTES {
-            self.file.sync_data().map_err(failed)?;
-            self.unsynced_bytes = 0;
-        }
+        self.writer.pace(bytes, SYNC_BYTES, || self.file.sync_data()).map_err(failed)?;
         self.pending.clear();
         self.pace.did_io(bytes);
         Ok(())
@@ -97,7 +95,7 @@ impl<'a> Output<'a> {
         self.gap_index.finish().map_err(failed)?;
         let files = self.segment.seal()?;
         files.iter().try_for_each(|file| file.sync_data()).map_err(failed)?;
-        self.file.sync_data().map_err(failed)
+        self.writer.sync(|| self.file.sync_data()).map_err(failed)
     }
 
     /// Deletes the files.

@@ -164,7 +164,9 @@ impl<'a> Run<'a> {
                 return Ok(());
             }
         }
-        let mut output = Output::create(&location, first.base_offset, interval, self.now, self.pace)?;
+        let backlog = self.log.dir().device().backlog();
+        let mut output =
+            Output::create(&location, first.base_offset, interval, self.now, self.pace, backlog)?;
         if let Err(error) = self.write_group(group, first_change.as_ref(), filter, &mut output) {
             output.discard();
             return Err(error);

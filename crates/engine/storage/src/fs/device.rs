@@ -1,29 +1,25 @@
 //! The disk of one log directory: whether it still completes operations, and which of its files a failed sync has spoiled.
 //!
-//! A system call on a hung disk cannot be cancelled, so its deadline is enforced from outside. Operations are counted, and a
-//! periodic check notices those that stay:
-//!
-//! ```text
-//! healthy ── operations keep taking seconds ─▶ stalled: other brokers take over
-//!         ── one has run for 10 s ───────────▶ stalled and hung: nothing waits for this disk any more
-//!         ◀─ 30 s without a slow operation ──┘
-//! ```
+//! A system call on a hung disk cannot be cancelled, so its deadline is enforced from outside. Operations and their bytes are counted, and a
+//! periodic check passes the counts to `stall_detector.rs`.
 
 use std::collections::HashSet;
 use std::io;
-use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU32, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, AtomicUsize, Ordering};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use parking_lot::{Condvar, Mutex};
 
+use super::stall_detector::{Check, StallDetector};
+use super::{DiskBacklog, WriteCounter};
+
 /// The interval at which a [`Device`] must be checked. Ages count checks, so a pause of the whole process is no hang.
 pub const CHECK_INTERVAL: Duration = Duration::from_millis(500);
-const SLOW_AGE: u32 = 2;
-const HUNG_AGE: u32 = 19;
-/// A disk is stalled once this many more checks have found a slow operation than not.
-const SLOW_CHECKS_MAX: u32 = 18;
-const RECOVERY_CHECKS: u32 = 60;
+/// Without a [`WriteCounter`], nothing shows the progress of a long sync. So one of `BULK_SYNC_BYTES_MIN` or more has no deadline while
+/// the disk has this many unsynced bytes.
+const WATCHED_UNSYNCED_BYTES_MAX: u64 = 64 << 20;
+const BULK_SYNC_BYTES_MIN: u64 = 1 << 20;
 
 /// The state of a log directory's disk.
 #[derive(Debug, Default)]
@@ -33,6 +29,15 @@ pub struct Device {
     current: AtomicUsize,
     /// Operations in progress that have no deadline.
     lengthy: AtomicU32,
+    /// Bytes that were written to open files, and whose sync has not ended.
+    unsynced_bytes: AtomicU64,
+    /// Bytes whose sync or durable write has ended since the last check.
+    completed_bytes: AtomicU64,
+    /// Looked up when the first file is opened.
+    pub(super) write_counter: OnceLock<Option<Arc<dyn WriteCounter>>>,
+    /// The disk of a flush journal outside the log directory. Its progress says nothing about this one's, but either can hang the directory.
+    journal: OnceLock<Arc<Self>>,
+    backlog: DiskBacklog,
     detector: Mutex<StallDetector>,
     is_hung: AtomicBool,
     is_stalled: AtomicBool,
@@ -40,13 +45,20 @@ pub struct Device {
     sync_ended: Condvar,
 }
 
-/// An operation that runs in the background. It counts as running until this is dropped.
+/// A durable write that runs in the background. It counts as running until this is dropped.
 #[derive(Debug)]
-pub(super) struct Operation(Arc<Device>, usize);
+pub(super) struct Operation {
+    device: Arc<Device>,
+    /// The index in `Device::running`.
+    counter: usize,
+    /// Counted as completed at the end.
+    pub(super) bytes: u64,
+}
 
 impl Drop for Operation {
     fn drop(&mut self) {
-        self.0.running[self.1].fetch_sub(1, Ordering::Relaxed);
+        self.device.note_completed(self.bytes);
+        self.device.running[self.counter].fetch_sub(1, Ordering::Relaxed);
     }
 }
 
@@ -57,41 +69,8 @@ struct Syncs {
     failed: HashSet<u64>,
 }
 
-/// Judges a disk by its checks. Pure.
-#[derive(Debug, Default)]
-struct StallDetector {
-    /// Number of checks that the oldest operation has outlasted.
-    age: u32,
-    slow_checks: u32,
-    /// Number of good checks that a stalled disk still needs.
-    probation: u32,
-}
-
-impl StallDetector {
-    fn observe(&mut self, has_old_operation: bool) {
-        self.age = if has_old_operation { self.age.saturating_add(1) } else { 0 };
-        if self.age < SLOW_AGE {
-            self.slow_checks = self.slow_checks.saturating_sub(1);
-            self.probation = self.probation.saturating_sub(1);
-            return;
-        }
-        self.slow_checks = SLOW_CHECKS_MAX.min(self.slow_checks + 1);
-        if self.slow_checks == SLOW_CHECKS_MAX || self.is_stalled() {
-            self.probation = RECOVERY_CHECKS;
-        }
-    }
-
-    fn is_hung(&self) -> bool {
-        self.age >= HUNG_AGE
-    }
-
-    fn is_stalled(&self) -> bool {
-        self.probation > 0
-    }
-}
-
 impl Device {
-    /// Returns whether an operation has passed its deadline and is still running.
+    /// Returns whether an operation is running, and the disk has completed nothing for ten seconds.
     #[must_use]
     pub fn is_hung(&self) -> bool {
         self.is_hung.load(Ordering::Relaxed)
@@ -103,29 +82,84 @@ impl Device {
         self.is_stalled.load(Ordering::Relaxed)
     }
 
-    /// Returns whether an operation has been running for a second or more.
+    /// Returns whether an operation has been running for a second or more, on a disk that is not busy.
     #[must_use]
     pub fn is_slow(&self) -> bool {
-        self.detector.lock().age >= SLOW_AGE
+        self.detector.lock().is_slow() || self.journal.get().is_some_and(|journal| journal.is_slow())
     }
 
     /// Returns whether an operation without a deadline is running. If that hangs, all others may wait for it instead of the disk.
     #[must_use]
     pub fn has_lengthy_operation(&self) -> bool {
         self.lengthy.load(Ordering::Relaxed) > 0
+            || self.journal.get().is_some_and(|journal| journal.has_lengthy_operation())
+    }
+
+    #[inline]
+    #[must_use]
+    pub fn backlog(&self) -> &DiskBacklog {
+        &self.backlog
+    }
+
+    /// Returns the device for the operations on a flush journal outside the log directory.
+    pub(super) fn journal(&self) -> Arc<Self> {
+        Arc::clone(self.journal.get_or_init(Arc::default))
     }
 
     /// Updates the state. Never blocks.
     pub(crate) fn check(&self) {
+        self.backlog.age();
+        self.check_with(self.unsynced_bytes.load(Ordering::Relaxed));
+    }
+
+    /// The journal is judged with the logs' `unsynced_bytes`, because it may share their disk.
+    fn check_with(&self, unsynced_bytes: u64) {
         let mut detector = self.detector.lock();
         let previous = 1 - self.current.load(Ordering::Relaxed);
         let has_old_operation = self.running[previous].load(Ordering::Relaxed) > 0;
         if !has_old_operation {
             self.current.store(previous, Ordering::Relaxed);
         }
-        detector.observe(has_old_operation);
-        self.is_hung.store(detector.is_hung(), Ordering::Relaxed);
-        self.is_stalled.store(detector.is_stalled(), Ordering::Relaxed);
+        let counter = self.write_counter().filter(|_| has_old_operation);
+        detector.observe(Check {
+            has_old_operation,
+            completed_bytes: self.completed_bytes.swap(0, Ordering::Relaxed),
+            written_bytes: counter.and_then(WriteCounter::written_bytes),
+            unsynced_bytes,
+        });
+        let journal = self.journal.get().inspect(|journal| journal.check_with(unsynced_bytes));
+        let is_hung = detector.is_hung() || journal.is_some_and(|journal| journal.is_hung());
+        let is_stalled = detector.is_stalled() || journal.is_some_and(|journal| journal.is_stalled());
+        self.is_hung.store(is_hung, Ordering::Relaxed);
+        self.is_stalled.store(is_stalled, Ordering::Relaxed);
+    }
+
+    fn write_counter(&self) -> Option<&dyn WriteCounter> {
+        self.write_counter.get()?.as_deref()
+    }
+
+    pub(super) fn add_unsynced(&self, bytes: u64) {
+        self.unsynced_bytes.fetch_add(bytes, Ordering::Relaxed);
+    }
+
+    pub(super) fn remove_unsynced(&self, bytes: u64) {
+        self.unsynced_bytes.fetch_sub(bytes, Ordering::Relaxed);
+    }
+
+    /// Records that bytes have reached the disk. Other operations prove nothing, because they can complete in the page cache.
+    pub(super) fn note_completed(&self, bytes: u64) {
+        self.completed_bytes.fetch_add(bytes, Ordering::Relaxed);
+    }
+
+    /// Runs an operation that can wait until `bytes` are written.
+    pub(super) fn write_out<T>(&self, bytes: u64, operation: impl FnOnce() -> T) -> T {
+        let is_bulk = bytes >= BULK_SYNC_BYTES_MIN
+            && self.unsynced_bytes.load(Ordering::Relaxed) > WATCHED_UNSYNCED_BYTES_MAX;
+        if is_bulk && self.write_counter().is_none() {
+            self.run_lengthy(operation)
+        } else {
+            self.watch(operation)
+        }
     }
 
     /// Runs an operation that a healthy disk completes quickly.
@@ -133,11 +167,11 @@ impl Device {
         counted(&self.running[self.current.load(Ordering::Relaxed)], operation)
     }
 
-    /// Like [`Self::watch`], for an operation that no thread waits for.
-    pub(super) fn begin(self: &Arc<Self>) -> Operation {
+    /// Like [`Self::watch`], for a durable write that no thread waits for.
+    pub(super) fn begin(self: &Arc<Self>, bytes: u64) -> Operation {
         let current = self.current.load(Ordering::Relaxed);
         self.running[current].fetch_add(1, Ordering::Relaxed);
-        Operation(Arc::clone(self), current)
+        Operation { device: Arc::clone(self), counter: current, bytes }
     }
 
     /// Runs an operation that may take long on a healthy disk.
@@ -196,23 +230,31 @@ fn counted<T>(counter: &AtomicU32, operation: impl FnOnce() -> T) -> T {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::fs::stall_detector::{HUNG_AGE, RECOVERY_CHECKS};
 
-    /// Returns the seconds after which operations that each last `checks` stall the disk, within five minutes.
-    fn stalled_after(checks: u32) -> Option<u32> {
-        let mut detector = StallDetector::default();
-        let stalls = |check: &u32| {
-            detector.observe(!check.is_multiple_of(checks));
-            detector.is_stalled()
-        };
-        (0..600).find(stalls).map(|check| check / 2)
+    #[test]
+    fn writes_to_a_journal_on_another_disk_hide_no_hang_and_either_disk_can_hang() {
+        let device = Arc::new(Device::default());
+        let journal = device.journal();
+        for (hanging, working) in [(&device, &journal), (&journal, &device)] {
+            let operation = hanging.begin(4096);
+            for _ in 0..=HUNG_AGE {
+                drop(working.begin(1 << 20));
+                device.check();
+            }
+            assert!(device.is_hung());
+            drop(operation);
+            device.check();
+            assert!(!device.is_hung());
+        }
     }
 
     #[test]
-    fn only_operations_that_keep_taking_seconds_stall_a_disk() {
-        assert_eq!(
-            [1, 2, 4, 6, 12, 1000].map(stalled_after),
-            [None, None, None, Some(23), Some(11), Some(9)]
-        );
+    fn a_long_sync_has_no_deadline_where_nothing_shows_its_progress() {
+        let device = Device::default();
+        device.add_unsynced(1 << 30);
+        assert!(device.write_out(20 << 20, || device.has_lengthy_operation()));
+        assert!(!device.write_out(100, || device.has_lengthy_operation()));
     }
 
     #[test]
@@ -228,7 +270,7 @@ mod tests {
     #[test]
     fn a_background_operation_that_does_not_end_is_a_hang() {
         let device = Arc::new(Device::default());
-        let operation = device.begin();
+        let operation = device.begin(4096);
         (0..=HUNG_AGE).for_each(|_| device.check());
         assert!(device.is_hung());
         drop(operation);
@@ -246,7 +288,7 @@ mod tests {
         device.watch(|| {
             assert_eq!(after(HUNG_AGE - 1), (false, false));
             device.watch(|| ());
-            assert_eq!(after(2), (true, true), "although other operations complete");
+            assert_eq!(after(2), (true, true), "although operations complete in the page cache");
         });
         assert_eq!(after(1), (false, true));
         assert_eq!(after(RECOVERY_CHECKS), (false, false));

@@ -12,13 +12,14 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use model::{Millis, clamp};
 use parking_lot::RwLock;
+use platform::block_device::BlockDevice;
 use platform::file::{IOV_MAX, read_cached_at};
 use platform::{Errno, file_system, inode_marker, large_folios};
 
 use super::file_cache::Descriptor;
 use super::map_cache::{FileMaps, MapCache};
 use super::serving::{self, refuse};
-use super::{BackgroundWrite, File, FileCache, Fs, Open, Viewed, WriteQueue, ZEROS};
+use super::{BackgroundWrite, File, FileCache, Fs, Open, Viewed, WriteCounter, WriteQueue, ZEROS};
 
 /// Enough space for roughly ten thousand metadata changes.
 const RESERVE_BYTES: u64 = 8 << 20;
@@ -242,6 +243,10 @@ impl Fs for RealFs {
         created.into_iter().chain([format!("inode {}", metadata.ino())]).collect()
     }
 
+    fn write_counter(&self, path: &Path) -> Option<Arc<dyn WriteCounter>> {
+        Some(Arc::new(BlockDevice::of(path)?))
+    }
+
     fn observe_flush(&self, duration: Duration) {
         self.observer.iter().for_each(|observer| observer.observe(duration));
     }
@@ -256,6 +261,12 @@ impl Fs for RealFs {
 
     fn reserve_bytes(&self) -> u64 {
         if self.is_ephemeral { 0 } else { RESERVE_BYTES }
+    }
+}
+
+impl WriteCounter for BlockDevice {
+    fn written_bytes(&self) -> Option<u64> {
+        Self::written_bytes(self)
     }
 }
 

@@ -16,9 +16,6 @@ use super::read_limit::count_read;
 use super::serving::InlineWrites;
 use super::{BackgroundWrite, File, FileCache, Fs, JournalSizes, Open, Viewed};
 
-/// A sync of more bytes than this may take long on a healthy disk, so it has no deadline. Nor has a removal.
-const WATCHED_SYNC_BYTES_MAX: u64 = 64 << 20;
-
 #[derive(Debug)]
 pub(crate) struct WatchedFs {
     inner: Arc<dyn Fs>,
@@ -34,9 +31,9 @@ impl WatchedFs {
         Arc::new(Self { inner, devices: RwLock::new(devices), inline_writes })
     }
 
-    /// Counts the operations in `dir` towards `device` too.
-    pub(crate) fn extend(&self, device: &Arc<Device>, dir: PathBuf) {
-        self.devices.write().push((dir, Arc::clone(device)));
+    /// Counts the operations in `dir`, which holds a flush journal, towards `device` too.
+    pub(crate) fn extend(&self, device: &Device, dir: PathBuf) {
+        self.devices.write().push((dir, device.journal()));
     }
 
     pub(crate) fn device_of(&self, path: &Path) -> Option<Arc<Device>> {
@@ -71,6 +68,7 @@ impl Fs for WatchedFs {
     fn open(&self, path: &Path, how: Open) -> io::Result<Arc<dyn File>> {
         let Some(device) = self.device_of(path) else { return self.inner.open(path, how) };
         let file = device.watch(|| self.inner.open(path, how))?;
+        device.write_counter.get_or_init(|| self.inner.write_counter(path));
         let file = self.watched(path, file, device);
         if how == Open::CreateNew {
             file.device.created(file.key);
@@ -168,24 +166,39 @@ struct WatchedFile {
 }
 
 impl WatchedFile {
-    /// Runs `write_out`, which waits for `bytes` to reach the disk and consumes the file's write errors.
-    fn sync(
-        &self,
-        bytes: impl FnOnce() -> u64,
-        write_out: impl FnOnce() -> io::Result<()>,
-    ) -> io::Result<()> {
+    /// Runs `write_out`, which waits for the unsynced bytes to reach the disk and consumes the file's write errors. Returns their number.
+    fn write_out(&self, write_out: impl FnOnce() -> io::Result<()>) -> io::Result<u64> {
+        let bytes = self.unsynced_bytes.load(Ordering::Acquire);
+        self.device.write_out(bytes, write_out)?;
+        self.device.note_completed(bytes);
+        Ok(bytes)
+    }
+
+    fn sync(&self, sync: impl FnOnce() -> io::Result<()>) -> io::Result<()> {
         self.device.sync(self.key, || {
-            if bytes() > WATCHED_SYNC_BYTES_MAX {
-                return self.device.run_lengthy(write_out);
-            }
-            self.device.watch(write_out)
+            let bytes = self.write_out(sync)?;
+            self.unsynced_bytes.fetch_sub(bytes, Ordering::Relaxed);
+            self.device.remove_unsynced(bytes);
+            Ok(())
         })
+    }
+
+    fn add_unsynced(&self, bytes: u64) {
+        // In this order, so that a concurrent sync removes nothing from the device that it does not have yet.
+        self.device.add_unsynced(bytes);
+        self.unsynced_bytes.fetch_add(bytes, Ordering::Release);
+    }
+}
+
+impl Drop for WatchedFile {
+    fn drop(&mut self) {
+        self.device.remove_unsynced(*self.unsynced_bytes.get_mut());
     }
 }
 
 impl File for WatchedFile {
     fn write_at(&self, parts: &[IoSlice<'_>], at: u64) -> io::Result<()> {
-        self.unsynced_bytes.fetch_add(parts.iter().map(|part| part.len() as u64).sum(), Ordering::Relaxed);
+        self.add_unsynced(parts.iter().map(|part| part.len() as u64).sum());
         let write = || self.device.watch(|| self.file.write_at(parts, at));
         match &self.inline_writes {
             Some(inline_writes) => inline_writes.run(write),
@@ -194,7 +207,9 @@ impl File for WatchedFile {
     }
 
     fn write_durably(&self, blocks: &[u8], at: u64) -> io::Result<()> {
-        self.device.watch(|| self.file.write_durably(blocks, at))
+        self.device.watch(|| self.file.write_durably(blocks, at))?;
+        self.device.note_completed(blocks.len() as u64);
+        Ok(())
     }
 
     fn begin_write(&self, mut write: BackgroundWrite) -> Result<(), BackgroundWrite> {
@@ -202,8 +217,8 @@ impl File for WatchedFile {
         if self.inline_writes.is_some() {
             return Err(write);
         }
-        write.count_as(self.device.begin());
-        self.file.begin_write(write)
+        write.count_as(self.device.begin(write.blocks().0.len() as u64));
+        self.file.begin_write(write).map_err(BackgroundWrite::into_refused)
     }
 
     fn read_at(&self, buffer: &mut [u8], at: u64) -> io::Result<usize> {
@@ -228,7 +243,7 @@ impl File for WatchedFile {
     }
 
     fn sync_data(&self) -> io::Result<()> {
-        self.sync(|| self.unsynced_bytes.swap(0, Ordering::Relaxed), || self.file.sync_data())
+        self.sync(|| self.file.sync_data())
     }
 
     fn syncs_flush_drive(&self) -> bool {
@@ -236,7 +251,7 @@ impl File for WatchedFile {
     }
 
     fn sync_to_drive(&self) -> io::Result<()> {
-        self.sync(|| self.unsynced_bytes.swap(0, Ordering::Relaxed), || self.file.sync_to_drive())
+        self.sync(|| self.file.sync_to_drive())
     }
 
     fn file_system_sync_min(&self) -> Option<usize> {
@@ -252,16 +267,13 @@ impl File for WatchedFile {
     }
 
     fn begin_write_back(&self, from: u64, to: u64) {
-        let begin = || self.file.begin_write_back(from, to);
         // The call waits while the disk's queue is full.
-        if self.unsynced_bytes.load(Ordering::Relaxed).min(to.saturating_sub(from)) > WATCHED_SYNC_BYTES_MAX {
-            return self.device.run_lengthy(begin);
-        }
-        self.device.watch(begin);
+        let bytes = self.unsynced_bytes.load(Ordering::Relaxed).min(to.saturating_sub(from));
+        self.device.write_out(bytes, || self.file.begin_write_back(from, to));
     }
 
     fn await_write_back(&self) -> io::Result<()> {
-        self.sync(|| self.unsynced_bytes.load(Ordering::Relaxed), || self.file.await_write_back())
+        self.device.sync(self.key, || self.write_out(|| self.file.await_write_back()).map(drop))
     }
 
     fn bypass_page_cache(&self) {

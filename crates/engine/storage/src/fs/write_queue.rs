@@ -56,6 +56,12 @@ impl BackgroundWrite {
     pub(super) fn count_as(&mut self, operation: Operation) {
         self.0.context.operation = Some(operation);
     }
+
+    /// Keeps a write that never began from counting as the disk's progress.
+    pub(super) fn into_refused(mut self) -> Self {
+        self.0.context.operation.iter_mut().for_each(|operation| operation.bytes = 0);
+        self
+    }
 }
 
 /// The background writes of a process. Call [`Self::complete_next`] whenever its descriptor is readable.

@@ -1,7 +1,11 @@
 //! The bytes of a log that await a sync, the journal, or their write-back.
 
+use std::sync::atomic::{AtomicU64, Ordering};
+
 use model::Offset;
 use parking_lot::Mutex;
+
+use super::durability::SyncKind;
 
 /// A boundary between two batches. Later ones compare as greater.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -17,6 +21,12 @@ pub(super) struct Backlog {
     /// Bytes written since the last sync.
     unsynced_bytes: u64,
     last_sync_bytes: u64,
+    /// Bytes appended since the log was opened.
+    appended_bytes: u64,
+    /// The first so many of them are durable, if only in the journal.
+    durable_bytes: u64,
+    /// For each kind of sync, the value of `appended_bytes` when the last one began.
+    syncing_bytes: [AtomicU64; 2],
     /// Bytes written since the last call of [`Self::take_new_bytes`].
     new_bytes: u64,
     /// The end of the batches that are durable or in a frame of the journal, if it is known. The next tail begins there.
@@ -32,6 +42,9 @@ impl Backlog {
         Self {
             unsynced_bytes: 0,
             last_sync_bytes: 0,
+            appended_bytes: 0,
+            durable_bytes: 0,
+            syncing_bytes: Default::default(),
             new_bytes: 0,
             tail_start: None,
             written_back: (Offset::NONE, 0),
@@ -55,6 +68,30 @@ impl Backlog {
     pub(super) fn add(&mut self, bytes: u64) {
         self.unsynced_bytes += bytes;
         self.new_bytes += bytes;
+        self.appended_bytes += bytes;
+    }
+
+    pub(super) fn appended_bytes(&self) -> u64 {
+        self.appended_bytes
+    }
+
+    /// Returns the bytes that are neither synced nor in the journal.
+    pub(super) fn undurable_bytes(&self) -> u64 {
+        self.appended_bytes.saturating_sub(self.durable_bytes)
+    }
+
+    /// Records that the first `bytes` of [`Self::appended_bytes`] are durable.
+    pub(super) fn mark_durable(&mut self, bytes: u64) {
+        self.durable_bytes = self.durable_bytes.max(bytes);
+    }
+
+    /// Records that a sync of all appended bytes begins.
+    pub(super) fn begin_sync(&self, kind: SyncKind) {
+        self.syncing_bytes[kind as usize].store(self.appended_bytes, Ordering::Relaxed);
+    }
+
+    pub(super) fn end_sync(&mut self, kind: SyncKind) {
+        self.mark_durable(self.syncing_bytes[kind as usize].load(Ordering::Relaxed));
     }
 
     pub(super) fn take_new_bytes(&mut self) -> u64 {
@@ -102,6 +139,8 @@ impl Backlog {
     /// Makes the next flush sync the log's own files.
     pub(super) fn truncate(&mut self) {
         self.tail_start = None;
+        // Most of the undurable bytes are gone.
+        self.durable_bytes = self.appended_bytes;
     }
 
     pub(super) fn check(&self, log_end_offset: Offset) {

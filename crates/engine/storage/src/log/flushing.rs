@@ -23,7 +23,7 @@ impl Log {
         let Some(stored) = &self.stored else {
             return FlushHandle::nothing(self.durability.recovery_point());
         };
-        let handle = self.unsynced(stored);
+        let handle = self.begin_sync(stored, SyncKind::Direct);
         let (segment, position) = (stored.active().base_offset, stored.active().size);
         let end = LogPosition { segment, position, offset: self.log_end_offset };
         stored.backlog.begin_flush((handle.up_to != Offset::NONE).then_some(end));
@@ -37,9 +37,24 @@ impl Log {
         let Some(stored) = &self.stored else {
             return FlushHandle::nothing(self.durability.recovery_point());
         };
-        let handle = self.unsynced(stored);
+        let handle = self.begin_sync(stored, SyncKind::Background);
         stored.unsynced.begin_settling(handle.up_to != Offset::NONE);
         handle
+    }
+
+    fn begin_sync(&self, stored: &Stored, kind: SyncKind) -> FlushHandle {
+        let handle = self.unsynced(stored);
+        if handle.up_to != Offset::NONE {
+            stored.backlog.begin_sync(kind);
+        }
+        handle
+    }
+
+    /// Returns the log's share of its [`DiskBacklog`](crate::fs::DiskBacklog).
+    #[inline]
+    pub(crate) fn backlog_bytes(&self) -> u64 {
+        let counts = self.config.flush_messages == 1 && self.durability.end() < self.log_end_offset;
+        self.stored.as_ref().filter(|_| counts).map_or(0, |stored| stored.backlog.undurable_bytes())
     }
 
     /// Syncs the log's own files without advancing the recovery point, so a flush may be in progress. Blocks on disk I/O.
@@ -79,6 +94,7 @@ impl Log {
     pub fn mark_flushed(&mut self, up_to: Offset) {
         let up_to = self.durability.end_sync(SyncKind::Direct, up_to.min(self.log_end_offset));
         if let Some(stored) = &mut self.stored {
+            stored.backlog.end_sync(SyncKind::Direct);
             stored.backlog.end_flush(self.durability.is_undisturbed(SyncKind::Direct));
         }
         self.mark_synced(up_to);
@@ -87,6 +103,7 @@ impl Log {
     /// Records that all files of a `settling_handle` ending at `up_to` are synced.
     pub fn mark_settled(&mut self, up_to: Offset) {
         let up_to = self.durability.end_sync(SyncKind::Background, up_to.min(self.log_end_offset));
+        self.stored.iter_mut().for_each(|stored| stored.backlog.end_sync(SyncKind::Background));
         self.mark_synced(up_to);
         if let Some(stored) =
             self.stored.as_mut().filter(|_| self.durability.is_undisturbed(SyncKind::Background))

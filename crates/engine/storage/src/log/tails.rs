@@ -56,6 +56,7 @@ impl Log {
             up_to: end.offset,
             len: size.len,
             truncations: self.durability.truncations(),
+            appended_bytes: stored.backlog.appended_bytes(),
         };
         Pending::Tail(Tail {
             partition: self.partition.clone(),
@@ -97,7 +98,11 @@ impl Log {
 
     /// See `Durability::mark_journaled`.
     pub(crate) fn mark_journaled(&mut self, tail: TailId) -> bool {
-        self.durability.mark_journaled(tail)
+        let is_durable = self.durability.mark_journaled(tail);
+        if let Some(stored) = self.stored.as_mut().filter(|_| is_durable) {
+            stored.backlog.mark_durable(tail.appended_bytes);
+        }
+        is_durable
     }
 
     /// Returns the journaled range whose write-back is due, given the length of the last tail.

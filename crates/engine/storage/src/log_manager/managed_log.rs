@@ -7,7 +7,7 @@ use std::fmt;
 use std::io;
 use std::ops::{Deref, DerefMut, Range};
 use std::path::PathBuf;
-use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU32, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU32, AtomicU64, Ordering};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
@@ -51,6 +51,8 @@ pub struct ManagedLog {
     structure: Mutex<()>,
     /// Set by the log's owner, and kept here for the checkpoint.
     high_watermark: AtomicI64,
+    /// The log's share of its disk's backlog. Changed under the `log` lock.
+    backlog_bytes: AtomicU64,
     listener: RwLock<Option<Weak<dyn LogListener>>>,
     /// The log's checkpointed offsets, with the version of the checkpoints. See `LogDir::write_checkpoints`.
     checkpointed: Mutex<Option<(u64, LogOffsets)>>,
@@ -91,7 +93,7 @@ impl Fingerprint {
     }
 }
 
-/// A locked log. If it was at rest and has changed, unlocking makes it active again.
+/// A locked log. Unlocking updates its disk's backlog, and makes the log active again if it was at rest and has changed.
 #[derive(Debug)]
 pub struct LogGuard<'a> {
     log: ReadLimited<MappedMutexGuard<'a, Log>>,
@@ -115,6 +117,7 @@ impl DerefMut for LogGuard<'_> {
 impl Drop for LogGuard<'_> {
     #[inline]
     fn drop(&mut self) {
+        self.owner.set_backlog_bytes(self.log.backlog_bytes());
         if !self.owner.is_active.load(Ordering::Relaxed)
             && *self.owner.at_rest.lock() != Some(Fingerprint::of(&self.log))
         {
@@ -162,6 +165,7 @@ impl ManagedLog {
             log: Mutex::new(Some(log)),
             structure: Mutex::new(()),
             high_watermark: AtomicI64::new(high_watermark.0),
+            backlog_bytes: AtomicU64::new(0),
             listener: RwLock::new(None),
             checkpointed: Mutex::new(None),
             end_at_last_maintenance: AtomicI64::new(-1),
@@ -410,7 +414,9 @@ impl ManagedLog {
     /// Closes the log, after which `lock` fails. Returns it, so that the caller can reuse its state.
     pub(super) fn take(&self) -> Option<Log> {
         let _structure = self.structure();
-        self.log.lock().take()
+        let log = self.log.lock().take();
+        self.leave_backlog();
+        log
     }
 
     /// See `Log::close_clean_unless`.
@@ -426,6 +432,7 @@ impl ManagedLog {
 impl Drop for ManagedLog {
     fn drop(&mut self) {
         self.active_logs.0.remove(self.active_logs.1);
+        self.leave_backlog();
     }
 }
 

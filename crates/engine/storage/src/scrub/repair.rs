@@ -89,7 +89,8 @@ pub fn repair(
     let (location, interval) =
         (locked.location().staged(CLEANED_SUFFIX), locked.config().index_interval_bytes);
     drop(locked);
-    let mut output = Output::create(&location, base_offset, interval, pace.now(), pace)?;
+    let mut output =
+        Output::create(&location, base_offset, interval, pace.now(), pace, log.dir().device().backlog())?;
     if let Err(error) = write(log, &sealed, &rewrite.damage, choose, &mut output, pace) {
         output.discard();
         if matches!(&error, RepairError::Storage(error) if error.damaged_file().is_some()) {

@@ -2,6 +2,7 @@
 
 use std::io;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use model::Offset;
 use timebase::Monotonic;
@@ -38,6 +39,28 @@ impl ManagedLog {
     /// completes.
     pub fn request_flush(self: &Arc<Self>) {
         self.dir.flusher().request(Arc::clone(self) as Arc<dyn FlushTarget>);
+    }
+
+    /// Returns the log's share of its disk's backlog.
+    #[must_use]
+    pub fn backlog_bytes(&self) -> u64 {
+        self.backlog_bytes.load(Ordering::Relaxed)
+    }
+
+    #[inline]
+    pub(super) fn set_backlog_bytes(&self, bytes: u64) {
+        let before = self.backlog_bytes();
+        if bytes == before {
+            return;
+        }
+        self.backlog_bytes.store(bytes, Ordering::Relaxed);
+        let backlog = self.dir.device().backlog();
+        if bytes > before { backlog.add(bytes - before) } else { backlog.complete(before - bytes) }
+    }
+
+    /// Removes the share of a log that will not be flushed any more.
+    pub(super) fn leave_backlog(&self) {
+        self.dir.device().backlog().discard(self.backlog_bytes.swap(0, Ordering::Relaxed));
     }
 
     fn notify_flushed(&self, up_to: Offset) {
