@@ -1,5 +1,7 @@
 //! A node's disk: storage's `SimFs`, whose operations here take time, so that faults can strike between them.
 
+mod queue;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::io::{self, IoSlice};
@@ -17,13 +19,14 @@ use platform::Errno;
 use platform::host::BOOT_ID_PATH;
 use storage::checkpoint::load_offsets;
 use storage::fs::serving::{allow_blocking, is_serving};
-use storage::fs::{BackgroundWrite, File, FileCache, Fs, JournalSizes, Open, Viewed};
+use storage::fs::{BackgroundWrite, File, FileCache, Fs, JournalSizes, Open, Viewed, WriteCounter};
 use storage::sim_fs::SimFs;
 use tokio::sync::oneshot;
 use virtual_os::elapsed;
 
 use crate::alarms::{self, Cause};
 use crate::random::{one_in, pick};
+use queue::Queue;
 
 /// Without a fault.
 const SYNC_TIME_MAX: Duration = Duration::from_millis(8);
@@ -61,6 +64,7 @@ pub(crate) struct Disk {
     identity: u64,
     writes: DurableWrites,
     timing: Arc<Mutex<Timing>>,
+    pub(crate) queue: Arc<Queue>,
     has_failed_sync: Arc<AtomicBool>,
     /// The arguments of `fail_reads`, while that fault lasts.
     read_errors: Arc<Mutex<Option<(String, u32)>>>,
@@ -126,6 +130,7 @@ impl Disk {
                 hung_below: None,
                 trigger: None,
             })),
+            queue: Arc::new(Queue::new()),
             has_failed_sync: Arc::default(),
             read_errors: Arc::default(),
             appends: Arc::default(),
@@ -287,6 +292,7 @@ impl Disk {
         self.fs.set_time(Millis(client::now_ms()));
         self.note_write(path, parts, at);
         file.write_at(parts, at)?;
+        self.queue.add_dirty(path, parts.iter().map(|part| part.len() as u64).sum());
         if let Some(log) = log
             && self
                 .timing
@@ -362,6 +368,14 @@ impl Disk {
         result
     }
 
+    /// Sends `bytes` through the queue, unless this disk takes no time.
+    fn write_out(&self, path: &Path, bytes: u64) {
+        self.wait_while_hung(path);
+        if !self.timing.lock().sync_time.is_zero() {
+            self.queue.write(bytes);
+        }
+    }
+
     fn half_time(&self, operation: Operation) -> Duration {
         let is_sync = matches!(operation, Operation::SyncDir | Operation::SyncFile);
         self.timing.lock().sync_time.mul_f64(rand::random::<f64>()) / if is_sync { 1 } else { 20 }
@@ -400,6 +414,9 @@ impl Disk {
         }
         let ((blocks, at), half) = (write.blocks(), self.half_time(Operation::SyncFile));
         let begun = file.write_at(&[IoSlice::new(blocks)], at);
+        for wait in self.queue.waits(blocks.len() as u64) {
+            tokio::time::sleep(wait).await;
+        }
         tokio::time::sleep(half).await;
         let finish =
             || self.perform(Operation::SyncFile, || begun.and_then(|()| file.write_durably(blocks, at)));
@@ -488,6 +505,9 @@ impl Fs for Disk {
     fn file_identities(&self, path: &Path) -> Vec<String> {
         self.fs.exists(path).then(|| self.identity.to_string()).into_iter().collect()
     }
+    fn write_counter(&self, _: &Path) -> Option<Arc<dyn WriteCounter>> {
+        Some(Arc::clone(&self.queue) as _)
+    }
     fn now(&self) -> Duration {
         platform::clock::precise()
     }
@@ -510,6 +530,13 @@ struct DiskFile {
     descriptor: OnceLock<OwnedFd>,
 }
 
+impl DiskFile {
+    /// Writes up to `bytes_max` of the file's dirty bytes.
+    fn write_back(&self, bytes_max: u64) {
+        self.disk.write_out(&self.path, self.disk.queue.take_dirty(&self.path, bytes_max));
+    }
+}
+
 impl File for DiskFile {
     fn write_at(&self, parts: &[IoSlice<'_>], at: u64) -> io::Result<()> {
         self.disk.wait_while_hung(&self.path);
@@ -529,7 +556,11 @@ impl File for DiskFile {
     fn allocate_zeroed(&self, from: u64, to: u64) -> io::Result<()> {
         self.file.allocate_zeroed(from, to)
     }
+    fn begin_write_back(&self, from: u64, to: u64) {
+        self.write_back(to.saturating_sub(from));
+    }
     fn sync_data(&self) -> io::Result<()> {
+        self.write_back(u64::MAX);
         self.disk.note_sync(self.disk.timed(Operation::SyncFile, &self.path, || self.file.sync_data()))
     }
     fn write_durably(&self, blocks: &[u8], at: u64) -> io::Result<()> {
@@ -537,8 +568,10 @@ impl File for DiskFile {
             return Err(io::ErrorKind::Unsupported.into());
         }
         // Until the second call, a power cut can tear the write.
-        let write =
-            || self.disk.timed(Operation::SyncFile, &self.path, || self.file.write_durably(blocks, at));
+        let write = || {
+            self.write_back(blocks.len() as u64);
+            self.disk.timed(Operation::SyncFile, &self.path, || self.file.write_durably(blocks, at))
+        };
         self.disk.note_sync(self.write_at(&[IoSlice::new(blocks)], at).and_then(|()| write()))
     }
     fn begin_write(&self, write: BackgroundWrite) -> Result<(), BackgroundWrite> {
@@ -552,6 +585,7 @@ impl File for DiskFile {
         self.file.file_system_sync_min()
     }
     fn sync_file_system(&self) -> io::Result<()> {
+        self.disk.write_out(&self.path, self.disk.queue.take_all_dirty());
         self.disk.timed(Operation::SyncFile, &self.path, || self.file.sync_file_system())
     }
     fn file_system_id(&self) -> Option<u64> {

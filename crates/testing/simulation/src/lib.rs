@@ -8,7 +8,7 @@
 //! ```
 //!
 //! The faults are a script, which is drawn first. `twins` is a second scenario, for idle partitions, `calm` a third, which spans days,
-//! and `drills` a fourth, for the alerts.
+//! `bursts` a fourth, for busy disks and voluntary handovers, and `drills` a fifth, for the alerts.
 //!
 //! Each seed runs in a process of its own (`runner`). A violation is a panic, which ends the process with its `history`.
 //! `docs/testing.md` has the commands.
@@ -18,6 +18,7 @@
 
 mod alarms;
 mod availability;
+mod bursts;
 mod calm;
 mod clients;
 mod clocks;

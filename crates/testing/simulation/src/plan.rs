@@ -147,6 +147,17 @@ impl Plan {
         plan
     }
 
+    /// Returns the plan of a burst: three brokers with the default timeouts.
+    pub(crate) fn of_bursts() -> Self {
+        Self {
+            log_dirs: pick(&[vec!["/disk/a"], vec!["/disk/a"], vec!["/disk/a", "/disk/b"]]),
+            is_tiered: false,
+            distance_ms: pick(&[0, 0, 3]),
+            tuning: settings(&[(SELF_BALANCING, "false")]),
+            ..Self::of_twins(pick(&[2, 3]))
+        }
+    }
+
     /// Returns the plan of a drill, with the brokers from 1 to `brokers`. Its background work has the default intervals.
     pub(crate) fn of_drill(brokers: i32, controllers: &[i32]) -> Self {
         Self {

@@ -11,6 +11,8 @@ const SCENARIO: &str = "SCENARIO";
 const STRIKES: &str = "STRIKES";
 /// One seed in this many is a calm run.
 const CALM_RARITY: u64 = 16;
+/// One seed in this many is a burst, and one a series of handovers.
+const BURST_RARITY: u64 = 23;
 /// Lines of the history that a failure shows.
 const SHOWN_LINES: usize = 60;
 /// CPU seconds after which a run counts as an endless loop.
@@ -176,6 +178,8 @@ fn child() {
     virtual_os::run(seed, move || {
         match scenario {
             Scenario::Faults if seed % CALM_RARITY == CALM_RARITY - 1 => crate::calm::run(seed, strikes),
+            Scenario::Faults if seed % BURST_RARITY == BURST_RARITY - 1 => crate::bursts::run(),
+            Scenario::Faults if seed % BURST_RARITY == BURST_RARITY - 2 => crate::bursts::handovers::run(),
             Scenario::Faults => crate::scenario::run(seed, strikes),
             Scenario::Drill => crate::drills::run(seed as usize),
             twin => crate::twins::run(seed, twin == Scenario::RestartedTwin),

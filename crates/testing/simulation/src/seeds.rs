@@ -43,6 +43,16 @@ fn calm_runs_pass() {
 }
 
 #[test]
+fn a_burst_beyond_the_disks_bandwidth_loses_nothing_and_raises_no_alarm() {
+    Run::of(22).assert_passed();
+}
+
+#[test]
+fn voluntary_handovers_lose_no_acknowledged_record() {
+    Run::of(21).assert_passed();
+}
+
+#[test]
 fn a_seed_repeats_its_history() {
     let (first, second) = (Run::of(4), Run::of(4));
     first.assert_passed();
