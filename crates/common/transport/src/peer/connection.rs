@@ -230,6 +230,8 @@ impl Connection {
                 Ok(None) => break "closed by the peer".to_owned(),
                 Err(error) => break error.to_string(),
             };
+            // A response that arrives in one piece also restarts the timeouts of the requests behind it.
+            self.note_progress();
             self.is_receiving.store(false, Ordering::Relaxed);
             let Some(correlation_id) = frame.first_chunk::<CORRELATION_ID_LEN>() else { continue };
             let correlation_id = i32::from_be_bytes(*correlation_id);

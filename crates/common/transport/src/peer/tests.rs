@@ -18,8 +18,11 @@ const VERSION: i16 = 4;
 const SILENT: i32 = -1;
 const HANG_UP: i32 = -2;
 const SLOWLY: i32 = -3;
+const LATE: i32 = -4;
 
 async fn serve(mut stream: TcpStream) -> Option<()> {
+    // A paused clock would run on while the kernel delays a response.
+    stream.set_nodelay(true).ok()?;
     loop {
         let mut frame = vec![0; usize::try_from(stream.read_i32().await.ok()?).ok()?];
         stream.read_exact(&mut frame).await.ok()?;
@@ -52,6 +55,9 @@ async fn serve(mut stream: TcpStream) -> Option<()> {
                 stream.write_all(&[*byte]).await.ok()?;
             }
             continue;
+        }
+        if request.generation_id == LATE {
+            tokio::time::sleep(Duration::from_secs(5)).await;
         }
         stream.write_all(&bytes).await.ok()?;
     }
@@ -150,6 +156,20 @@ async fn a_response_may_take_longer_than_the_time_out_as_long_as_bytes_come() {
     assert!(started.elapsed() > Duration::from_secs(100), "{:?}", started.elapsed());
     let silent = client.send(VERSION, &ask(SILENT)).await;
     assert!(matches!(silent, Err(PeerError::TimedOut { .. })), "{silent:?}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn each_response_restarts_the_timeouts_of_the_pipelined_requests_behind_it() {
+    let (port, _node) = node().await;
+    let client = client(port);
+    client.send(VERSION, &ask(1)).await.unwrap();
+    let mut responses = Vec::new();
+    for _ in 0..8 {
+        responses.push(client.send_pipelined(Duration::from_secs(20), VERSION, &ask(LATE)).await.unwrap());
+    }
+    for response in responses {
+        response.await.unwrap();
+    }
 }
 
 #[tokio::test(start_paused = true)]
