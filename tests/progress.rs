@@ -40,6 +40,12 @@ fn a_distant_source_is_copied_once_and_requests_share_round_trips() {
 
 #[test]
 #[ignore = "tier 2: needs python"]
+fn a_distant_follower_copies_a_mirrored_topic_with_gaps_once() {
+    Tool::progress("gaps").succeeds();
+}
+
+#[test]
+#[ignore = "tier 2: needs python"]
 fn tables_in_a_distant_bucket_are_read_once_and_keep_committing() {
     Tool::progress("tables").succeeds();
 }

@@ -33,8 +33,8 @@ def has_records(exchange: Exchange) -> bool:
 
 
 class Scenario:
-    def __init__(self, cluster: DistantPair) -> None:
-        self.cluster, self.link, self.written = cluster, cluster.links[0], 0
+    def __init__(self, cluster: DistantPair, leader: int = 0) -> None:
+        self.cluster, self.link, self.written = cluster, cluster.links[leader], 0
         client = {"bootstrap.servers": cluster.bootstrap, "log_level": 0}
         self.producer, self.consumer = Producer({**client, "acks": 1}), Consumer({**client, "group.id": "unused"})
 

@@ -103,8 +103,11 @@ tags! {
         PIPELINED = 20_007: ();
         /// In a response, the follower may pipeline its fetches. The value is the time that the request spent on the leader, in microseconds.
         MAY_PIPELINE = 20_008: u64;
+        /// The number of [`IN_FLIGHT_BYTES_MAX`] in release 0.5. It is read but never sent, because a leader of that release would
+        /// withhold a partition's records for good after a gap in its offsets.
+        IN_FLIGHT_BYTES_MAX_0_5 = 20_009: u64;
         /// In a pipelined fetch, the unacknowledged bytes of a partition from which its further records wait.
-        IN_FLIGHT_BYTES_MAX = 20_009: u64;
+        IN_FLIGHT_BYTES_MAX = 20_010: u64;
     }
     "a partition of the response to a pipelined Fetch" {
         /// The offset from which the records were read. The follower's log must end there.

@@ -4,6 +4,7 @@
 //! reader has not fetched. The others cost nothing, however many there are.
 
 use std::collections::HashMap;
+use std::ops::Range;
 use std::sync::Arc;
 
 use model::{ErrorCode, Offset};
@@ -86,7 +87,7 @@ pub(crate) struct SessionPartition {
     pub redirected_at: Option<Monotonic>,
     /// Where the next pipelined fetch reads. `None` until one has checked the partition.
     pub sent_end: Option<Offset>,
-    /// The end offset and size of the records in each pipelined response that the follower may not have yet.
+    /// For each pipelined response that the follower may not have yet, the offset that it was read from and the size of its records.
     in_flight: Vec<(Offset, usize)>,
     /// The offsets last sent to the reader.
     high_watermark: Offset,
@@ -344,18 +345,21 @@ impl SessionPartitions {
 }
 
 impl SessionPartition {
-    /// Records that a pipelined response has `bytes` of records, up to `end`.
-    pub(crate) fn note_pipelined(&mut self, end: Offset, bytes: usize) {
-        self.sent_end = Some(end);
+    /// Records that a pipelined response has `bytes` of records for these offsets.
+    pub(crate) fn note_pipelined(&mut self, offsets: Range<Offset>, bytes: usize) {
+        self.sent_end = Some(offsets.end);
         // A follower has fewer fetches outstanding, unless it misbehaves.
         let excess = (self.in_flight.len() + 1).saturating_sub(IN_FLIGHT_RESPONSES_MAX);
         self.in_flight.drain(..excess);
-        self.in_flight.push((end, bytes));
+        self.in_flight.push((offsets.start, bytes));
     }
 
     /// Returns the size of the records that were sent, and that the follower has not acknowledged.
+    ///
+    /// A follower appends a response only at the offset that it was read from, so any later position acknowledges the whole response.
     pub(crate) fn in_flight_bytes(&self) -> usize {
-        self.in_flight.iter().filter(|(end, _)| *end > self.params.fetch_offset).map(|(_, bytes)| bytes).sum()
+        let unacknowledged = self.in_flight.iter().filter(|(from, _)| *from >= self.params.fetch_offset);
+        unacknowledged.map(|(_, bytes)| bytes).sum()
     }
 
     /// Makes the next response repeat the offsets. It is sent at once if the follower's log start is behind.

@@ -331,3 +331,18 @@ fn follower_gets_the_offsets_again_in_a_new_leader_epoch() {
     assert_eq!(scan(&next(&cache, 1, &at(3)), |_| idle(3)), [(0, true)]);
     assert_eq!(scan(&next(&cache, 2, &at(4)), |_| idle(3)), [(0, false)]);
 }
+
+#[test]
+fn a_follower_acknowledges_a_response_that_ends_in_a_gap() {
+    let mut partitions = SessionPartitions::default();
+    let slot = partitions.upsert(key(0), params(10));
+    let partition = partitions.get_mut(slot).unwrap();
+    // The responses' last records are 16 and 25.
+    partition.note_pipelined(Offset(10)..Offset(20), 300);
+    partition.note_pipelined(Offset(20)..Offset(30), 40);
+    let in_flight = [10, 17, 20, 26].map(|position| {
+        partition.params = params(position);
+        partition.in_flight_bytes()
+    });
+    assert_eq!(in_flight, [340, 40, 40, 0]);
+}

@@ -352,6 +352,7 @@ impl Fetch {
             in_flight_bytes_max: request
                 .unknown_tags
                 .read(tags::IN_FLIGHT_BYTES_MAX)
+                .or_else(|| request.unknown_tags.read(tags::IN_FLIGHT_BYTES_MAX_0_5))
                 .map_or(usize::MAX, |it| clamp::size(it).max(1)),
             context,
             session,

@@ -13,18 +13,23 @@
 //! Anything unusual ends the pipeline. The remaining fetches then get empty responses, and the next ordinary fetch reads from the
 //! follower's own positions. The follower's side is in `replica_fetchers/pipeline.rs`.
 
+use std::io;
+use std::ops::ControlFlow;
 use std::time::Duration;
 
-use model::{ErrorCode, clamp};
+use model::{ErrorCode, Offset, clamp};
 use network::connection::Reply;
 use network::response::Response;
 use node::clock;
 use protocol::messages::fetch::{FetchRequest, FetchResponse};
 use security::acl::{CLUSTER_NAME, ResourceType};
-use storage::fs::serving::lock;
+use storage::LogSlice;
+use storage::fs::serving::{lock, try_nonblocking};
 use tokio::time::Instant;
 
+use super::read::ReadOutcome;
 use super::report::acknowledge;
+use super::scan::PartitionResult;
 use super::{Fetch, note_contact, partition_params, replica};
 use crate::Context;
 use crate::fetch_session::FetchContext;
@@ -93,4 +98,30 @@ impl Fetch {
             && self.round.bytes <= self.limits.max_bytes
             && self.round.results().all(|result| result.found.is_in_sync())
     }
+}
+
+impl PartitionResult {
+    /// Finds the offset at which the follower's log ends after these records. Returns `None` if that would block this thread.
+    ///
+    /// A read that stops before the log's end may report the start of the next batch instead. In a compacted log that lies beyond a gap,
+    /// and the follower would discard a response that was read from there.
+    pub(super) fn try_find_batches_end(&mut self) -> Option<()> {
+        let stops_early =
+            self.batches_end.is_none() && self.read().is_some_and(|it| it.available_bytes > self.bytes());
+        let Some(read) = self.read().filter(|_| stops_early) else { return Some(()) };
+        match try_nonblocking(|| read.scan(batches_end))? {
+            Ok(end) => self.batches_end = end,
+            Err(error) => self.found = ReadOutcome::failed(error.error_code()),
+        }
+        Some(())
+    }
+}
+
+fn batches_end(slice: &LogSlice) -> io::Result<Option<Offset>> {
+    let mut end = None;
+    slice.visit_headers(|_, header| {
+        end = Some(header.next_offset());
+        ControlFlow::Continue(())
+    })?;
+    Ok(end)
 }

@@ -49,7 +49,8 @@ impl Fetch {
         charge.withholds_records
             || self.round.results_mut().all(|result| {
                 let is_prepared =
-                    result.try_prepare(self.limits.view, self.context.api_version, parts_left).is_some();
+                    result.try_prepare(self.limits.view, self.context.api_version, parts_left).is_some()
+                        && (!self.is_pipelined || result.try_find_batches_end().is_some());
                 parts_left = parts_left.saturating_sub(result.parts.as_ref().map_or(0, Vec::len));
                 is_prepared
             })
@@ -82,8 +83,9 @@ impl Fetch {
                     && read.slice.is_some()
                 {
                     data.unknown_tags.set(tags::READ_FROM, &sent_end);
-                    let end = Offset(sent_end.0.saturating_add_unsigned(read.offset_count));
-                    partition.note_pipelined(end, result.bytes());
+                    let located_end = Offset(sent_end.0.saturating_add_unsigned(read.offset_count));
+                    let end = result.batches_end.unwrap_or(located_end);
+                    partition.note_pipelined(sent_end..end, result.bytes());
                 }
                 push(&mut responses, &partition.key, data);
                 match (result.parts, result.found) {

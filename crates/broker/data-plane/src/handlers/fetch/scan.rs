@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use model::{ErrorCode, Millis, clamp};
+use model::{ErrorCode, Millis, Offset, clamp};
 use node::clock;
 use replication::{Partition, PartitionRead, ReplicaManager, Throttled, Topic, Watch, Watching};
 use security::acl::{CLUSTER_NAME, ResourceType};
@@ -51,6 +51,8 @@ pub(super) struct PartitionResult {
     pub(super) found: ReadOutcome,
     /// The pieces that are sent in place of the located slice, if that has batches which a consumer must not get.
     pub(super) parts: Option<Vec<LogSlice>>,
+    /// The end of the last batch, if a pipelined fetch has had to look it up.
+    pub(super) batches_end: Option<Offset>,
     counted_bytes: usize,
 }
 
@@ -121,7 +123,7 @@ impl PartitionResult {
         found: ReadOutcome,
         max_bytes: usize,
     ) -> Self {
-        let result = Self { slot, partition, found, parts: None, counted_bytes: 0 };
+        let result = Self { slot, partition, found, parts: None, batches_end: None, counted_bytes: 0 };
         Self { counted_bytes: result.read().map_or(0, |read| read.counted_bytes(max_bytes)), ..result }
     }
 
