@@ -34,7 +34,7 @@ pub mod watch;
 
 use std::fmt;
 use std::io;
-use std::sync::atomic::AtomicBool;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock, Weak};
 
 use metadata::PartitionImage;
@@ -162,6 +162,8 @@ struct State {
     early_acknowledged_end: Offset,
     /// A drain pauses such writes until this time.
     paused_until: Option<Monotonic>,
+    /// Only in a stand-in state: the real state has yet to release its log.
+    is_release_pending: bool,
 }
 
 impl State {
@@ -176,7 +178,16 @@ impl State {
             is_queued_for_contacts: false,
             early_acknowledged_end: Offset(0),
             paused_until: None,
+            is_release_pending: false,
         }
+    }
+
+    /// Forgets the log, and that its directory has failed. A later assignment starts like the first one.
+    fn release_log(&mut self) {
+        self.open = None;
+        self.closed.take_if(|why| *why == Closed::Offline);
+        self.early_acknowledged_end = Offset(0);
+        self.waiters.wake_all();
     }
 
     fn check_open(&self) -> Result<(), PartitionError> {
@@ -408,7 +419,7 @@ impl Partition {
 
     /// Closes a deleted partition. The caller must remove its files.
     pub fn close_deleted(&self) {
-        self.close(Closed::Deleted);
+        Self::shut(&mut self.lock(), Closed::Deleted);
     }
 
     /// Returns whether the metadata assigns a replica to this broker. Does not wait for the partition's lock.
@@ -416,20 +427,29 @@ impl Partition {
         self.stand_in.image.lock().replicas.contains(&self.host.node_id)
     }
 
+    /// Returns whether `image` assigns an offline replica anew. A snapshot or a batch of records can hide that it had left in between.
+    pub(crate) fn is_reassigned_while_offline(&self, image: &PartitionImage) -> bool {
+        let me = self.host.node_id;
+        image.adding.contains(&me)
+            && !image.is_electable(me)
+            && !self.stand_in.image.lock().adding.contains(&me)
+            && self.lock().closed == Some(Closed::Offline)
+    }
+
     /// Releases the log after this broker lost its replica. The caller must remove its files.
     pub(crate) fn release_log(&self) {
         let mut state = self.lock();
-        state.waiters.wake_all();
-        state.open = None;
+        state.release_log();
+        self.defer_release(&mut state);
+        self.counters.missing.store(0, Ordering::Relaxed);
     }
 
-    /// Closes the partition after its log directory failed. It stays unusable until the broker restarts.
+    /// Closes the partition after its log directory failed. It stays unusable until the replica leaves this broker, or that restarts.
     pub fn close_offline(&self) {
-        self.close(Closed::Offline);
-    }
-
-    fn close(&self, why: Closed) {
-        Self::shut(&mut self.lock(), why);
+        let mut state = self.lock();
+        if state.image.replicas.contains(&self.host.node_id) {
+            Self::shut(&mut state, Closed::Offline);
+        }
     }
 
     fn shut(state: &mut State, why: Closed) {
@@ -524,7 +544,11 @@ impl LogListener for Partition {
     }
 
     fn failed(&self, _: &io::Error) {
-        self.close(Closed::Offline);
+        let mut state = self.lock();
+        // The report may come from the log of an earlier assignment.
+        if state.open.as_ref().is_some_and(|open| open.log.dir().is_offline()) {
+            Self::shut(&mut state, Closed::Offline);
+        }
     }
 }
 

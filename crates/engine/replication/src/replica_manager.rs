@@ -315,8 +315,9 @@ impl ReplicaManager {
             }
             self.host.log_manager.set_redundancy(partition.id(), redundancy(image, me));
             let was_replica = partition.is_replica();
+            let is_reassigned = partition.is_reassigned_while_offline(image);
             partition.follow(image);
-            if was_replica && !partition.is_replica() {
+            if was_replica && (is_reassigned || !partition.is_replica()) {
                 partition.release_log();
                 gone.push(partition.id().clone());
             }

@@ -77,13 +77,24 @@ impl Partition {
         logs.has_hung_dir() && (has_waited || logs.is_on_hung_dir(&self.id))
     }
 
+    /// Makes the real state release its log when it catches up, if `state` is the stand-in.
+    pub(super) fn defer_release(&self, state: &mut State) {
+        let is_stand_in = self.stand_in.state.get().is_some_and(|it| std::ptr::eq(it.data_ptr(), state));
+        state.is_release_pending |= is_stand_in;
+    }
+
     #[cold]
     fn catch_up(&self, state: &mut State) {
         let mut stand_in = self.lock_stand_in();
         self.stand_in.is_used.store(false, Ordering::Release);
-        let (image, closed) = (Arc::clone(&stand_in.image), stand_in.closed);
+        let image = Arc::clone(&stand_in.image);
+        let closed = stand_in.closed.take_if(|why| *why == Closed::Offline).or(stand_in.closed);
+        let is_released = std::mem::take(&mut stand_in.is_release_pending);
         stand_in.waiters.wake_all();
         drop(stand_in);
+        if is_released {
+            state.release_log();
+        }
         self.apply_image(state, &image);
         if let Some(why) = closed.filter(|why| *why != Closed::Hung) {
             Self::shut(state, why);

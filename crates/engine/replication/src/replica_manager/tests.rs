@@ -254,3 +254,47 @@ fn a_trimmed_segment_is_removed_after_a_clean_restart() {
     replicas.host.log_manager.enforce_retention(&replicas, &|_| true, NOW);
     assert_eq!(replicas.host.log_manager.segments_deleted(), 1);
 }
+
+#[test]
+fn a_replica_that_has_left_a_failed_directory_returns_to_a_healthy_one() {
+    let image = |replicas: &[i32], adding: &[i32], partition_epoch| {
+        let partition = PartitionRecord {
+            topic_id: TOPIC_ID,
+            partition_id: 0,
+            replicas: replicas.to_vec(),
+            adding_replicas: adding.to_vec(),
+            isr: vec![2],
+            leader: 2,
+            leader_epoch: 0,
+            partition_epoch,
+            directories: vec![Uuid::UNASSIGNED_DIR; replicas.len()],
+            ..Default::default()
+        };
+        let topic = TopicRecord { name: "t".into(), topic_id: TOPIC_ID, ..Default::default() };
+        let mut image = MetadataImage::default();
+        image.apply(&[topic.into(), partition.into()], Offset(1)).unwrap();
+        image
+    };
+    let before = image(&[2, 1], &[], 0);
+    let away = image(&[2], &[], 1);
+    let back = image(&[2, 1], &[1], 2);
+    // A snapshot can hide that the replica was away.
+    for images in [&[&before, &away, &back][..], &[&before, &back]] {
+        let logs = log_manager_of(&SimFs::new(), &["/a", "/b"]);
+        let replicas = ReplicaManager::new(host(Arc::clone(&logs), &LogConfig::default()));
+        replicas.load(&before);
+        let partition = replicas.topic("t").unwrap().partition(0).unwrap();
+        let old = partition.open_local(NOW).unwrap();
+        old.dir().take_offline(&std::io::Error::other("the disk fails"));
+        replicas.close_offline();
+        assert_eq!(partition.followed_leader(), None);
+
+        for pair in images.windows(2) {
+            replicas.apply(pair[1], &pair[1].delta_from(pair[0]));
+        }
+        assert!(!partition.open_local(NOW).unwrap().dir().is_offline());
+        // The old log reports its failure late.
+        storage::log_manager::LogListener::failed(&*partition, &std::io::Error::other("the disk fails"));
+        assert_eq!(partition.followed_leader(), Some((BrokerId(2), LeaderEpoch(0))));
+    }
+}

@@ -8,7 +8,7 @@ use storage::validate::{ValidationRules, validate};
 
 use super::*;
 use crate::partition::PartitionError;
-use crate::testing::{NOW, TOPIC_ID, host, log_manager};
+use crate::testing::{NOW, TOPIC_ID, follower, host, log_manager};
 
 #[test]
 fn an_append_that_hangs_blocks_nobody_and_the_partition_catches_up_afterwards() {
@@ -56,4 +56,33 @@ fn an_append_that_hangs_blocks_nobody_and_the_partition_catches_up_afterwards() 
     let open = state.open.as_ref().unwrap();
     assert!(open.leader().is_none());
     assert_eq!(open.log.lock().unwrap().config().retention_ms, 7);
+}
+
+#[test]
+fn a_replica_that_leaves_and_returns_while_its_disk_hangs_gets_a_new_log() {
+    let fs = SimFs::new();
+    let partition = follower(&fs, LogConfig::default());
+    crate::testing::append(&partition.open_local(NOW).unwrap(), 0..3, LeaderEpoch(0));
+    let image = PartitionImage::clone(&partition.lock().image);
+    let logs = partition.log_manager();
+    let dir = Arc::clone(partition.open_local(NOW).unwrap().dir());
+
+    let (release, released) = channel::<()>();
+    let released = Mutex::new(released);
+    fs.observe(move |_| released.lock().recv().unwrap_or_default());
+    thread::scope(|scope| {
+        scope.spawn(|| dir.probe());
+        while !logs.has_hung_dir() {
+            logs.check_devices();
+        }
+        let replicas = vec![BrokerId(2)];
+        partition.follow(&Arc::new(PartitionImage { replicas, partition_epoch: 1, ..image.clone() }));
+        partition.release_log();
+        logs.delete_later(partition.id());
+        partition.follow(&Arc::new(PartitionImage { partition_epoch: 2, ..image }));
+        drop(release);
+    });
+    logs.check_devices();
+    logs.finish_deletions();
+    assert_eq!(partition.fetch_position(LeaderEpoch(0), NOW).unwrap().offset.0, 0);
 }
