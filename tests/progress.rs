@@ -55,3 +55,9 @@ fn tables_in_a_distant_bucket_are_read_once_and_keep_committing() {
 fn doctor_reports_a_stalled_move() {
     Tool::progress("stalled_move").succeeds();
 }
+
+#[test]
+#[ignore = "tier 2: needs python"]
+fn doctor_says_why_a_replica_is_out_of_sync() {
+    Tool::progress("out_of_sync").succeeds();
+}

@@ -36,6 +36,8 @@ type Context = ServiceContext<Records>;
 
 /// Ticks between attempts to return unused memory to the system.
 const RELEASE_TICKS: u32 = 5;
+/// Ticks between audits of the fetchers. Each visits every partition.
+const AUDIT_TICKS: u32 = 20;
 /// After requests or sessions have used this much, the allocator is asked to return what it kept.
 const RELEASE_AFTER_BYTES: usize = 16 << 20;
 
@@ -50,7 +52,7 @@ pub struct Records {
     forwarder: Arc<dyn ProduceForwarder>,
     postponed: PostponedBatches,
     fetch_sessions: Arc<FetchSessionCache>,
-    fetchers: ReplicaFetchers,
+    fetchers: Arc<ReplicaFetchers>,
 }
 
 impl Records {
@@ -63,6 +65,7 @@ impl Records {
     ) -> Arc<Self> {
         let slots = node.config.get_size(keys::MAX_INCREMENTAL_FETCH_SESSION_CACHE_SLOTS);
         let sessions = FetchSessionCache::new(slots, node.connections.budget());
+        let fetchers = ReplicaFetchers::new(&node.config, Arc::clone(&node.replicas), Arc::clone(&node.live));
         Arc::new(Self {
             node: Arc::clone(node),
             transactions: Arc::clone(transactions),
@@ -70,7 +73,7 @@ impl Records {
             forwarder,
             postponed: PostponedBatches::default(),
             fetch_sessions: Arc::new(sessions),
-            fetchers: ReplicaFetchers::new(&node.config, Arc::clone(&node.replicas), Arc::clone(&node.live)),
+            fetchers: Arc::new(fetchers),
         })
     }
 
@@ -112,6 +115,11 @@ impl Service for Records {
                 self.validator.forget_deleted_topics();
                 self.postponed.expire(clock::monotonic());
             }
+            if tick.every(AUDIT_TICKS) {
+                let fetchers = Arc::clone(&self.fetchers);
+                let image = self.node.image();
+                file_work::begin(Task::restarted("fetcher-audit"), move || fetchers.audit(&image));
+            }
         })
     }
 
@@ -131,7 +139,8 @@ impl Service for Records {
             );
             checks::BROKER_CUT_OFF.finding(format!("broker {me}"), message)
         };
-        self.fetchers.unreachable_leaders().into_iter().map(finding).collect()
+        let cut_off = self.fetchers.unreachable_leaders().into_iter().map(finding);
+        cut_off.chain(self.fetchers.out_of_sync_finding(&self.node.image())).collect()
     }
 
     fn collector(self: Arc<Self>) -> Option<Box<dyn Collector>> {

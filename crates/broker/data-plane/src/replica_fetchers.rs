@@ -1,12 +1,15 @@
 //! Assigns this broker's follower replicas to fetchers.
 //!
 //! There are `num.replica.fetchers` fetchers for each leader broker, and overflow fetchers for the partitions that exceed
-//! [`PARTITIONS_MAX`]. A partition keeps its fetcher until its leader or that setting changes. Assignments follow the metadata image.
+//! [`PARTITIONS_MAX`]. A partition keeps its fetcher until its leader or that setting changes. Assignments follow the metadata image,
+//! and `audit.rs` compares the two at intervals.
 
+mod audit;
 mod endpoint;
 mod keepalive;
 mod link_health;
 mod link_meter;
+mod out_of_sync;
 mod pipeline;
 
 use std::collections::{BTreeMap, HashMap};
@@ -25,6 +28,7 @@ use replication::{Partition, ReplicaManager};
 use supervisor::{Task, spawn_restarting};
 use tokio::sync::watch;
 
+use audit::Audit;
 use endpoint::{FetchSettings, PeerEndpoint};
 use link_health::LinkHealth;
 
@@ -40,6 +44,8 @@ pub(crate) struct ReplicaFetchers {
     settings: FetchSettings,
     backoff_max: Duration,
     state: Mutex<State>,
+    /// Locked before `state`.
+    audit: Mutex<Audit>,
 }
 
 #[derive(Debug, Default)]
@@ -77,6 +83,7 @@ impl ReplicaFetchers {
             replicas,
             live,
             state: Mutex::default(),
+            audit: Mutex::default(),
         }
     }
 

@@ -4,8 +4,10 @@
 //!          ┌────────────────────────────── again ◀──────────────────────────────┐
 //! changed partitions ─▶ LeaderEndpoint::fetch ─▶ append, truncate, restart ─▶ request an fsync
 //!                              │ error                    │ error
-//!                              ▼ all wait                 ▼ the partition waits, or is dropped
+//!                              ▼ all wait                 ▼ the partition waits
 //! ```
+//!
+//! Only a command removes a partition. After any error it is retried, and the mailbox has the cause until a response is applied.
 //!
 //! The endpoint keeps a fetch session with the leader and receives only the partitions whose fetch position
 //! has changed, so idle partitions cost nothing. The next fetch does not wait for the fsync: durable ends are
@@ -166,8 +168,13 @@ impl<E: LeaderEndpoint> Fetcher<E> {
                 Command::LogStartsStored { keys, has_failed } => {
                     self.log_starts.is_storing = false;
                     // The log directory has logged a failure. The leader repeats its offsets when the partition rejoins the session.
-                    keys.into_iter()
-                        .for_each(|key| if has_failed { self.delay(key) } else { self.dirty.push(key) });
+                    if has_failed {
+                        for key in keys {
+                            self.delay(key, "failed to store the log start offset".to_owned());
+                        }
+                    } else {
+                        self.dirty.extend(keys);
+                    }
                 }
                 Command::Follow(partition, leader_epoch) => {
                     let key = (partition.topic_id(), partition.id().partition);
@@ -201,6 +208,7 @@ impl<E: LeaderEndpoint> Fetcher<E> {
     fn forget(&mut self, key: PartitionKey) {
         // The partition may be truncated under another leader from now on, so stop waiting for its flush.
         self.unflushed.remove(key);
+        self.mailbox.problems.lock().remove(&key);
         if let Some(followed) = self.partitions.remove(&key)
             && followed.requested.is_some()
         {
@@ -272,34 +280,27 @@ impl<E: LeaderEndpoint> Fetcher<E> {
         changed
     }
 
-    /// Handles a local error for a partition, with a backoff if a retry may succeed.
+    /// Backs off after a local error for a partition.
     fn refused(&mut self, key: PartitionKey, error: &PartitionError) {
-        match error {
-            // The error has already been logged where it was detected.
-            error if error.is_transient() => {
-                tracing::debug!(partition = ?key, %error, "failed to replicate a partition; will retry");
-                self.delay(key);
-            }
-            PartitionError::Storage(error) if !error.is_disk_failure() => {
-                tracing::error!(partition = ?key, %error, "failed to append records fetched from the leader; will retry");
-                self.delay(key);
-            }
-            error => self.mark_failed(key, error),
-        }
-    }
-
-    /// Stops following the partition until its metadata changes.
-    fn mark_failed(&mut self, key: PartitionKey, error: &PartitionError) {
-        let has_changed = matches!(
+        let is_new = self.delay(key, error.to_string());
+        let Some(followed) = self.partitions.get(&key).filter(|_| is_new) else { return };
+        // The metadata has changed, and the command that follows from it is normally on its way.
+        let is_outdated = matches!(
             error,
             PartitionError::FencedLeaderEpoch { .. }
                 | PartitionError::NotReplica(_)
                 | PartitionError::Deleted
         );
-        if let Some(followed) = self.partitions.get(&key).filter(|_| !has_changed) {
-            tracing::error!(partition = %followed.partition.id(), %error, "failed to replicate a partition; stopped fetching it");
+        if is_outdated {
+            self.unflushed.remove(key);
         }
-        self.forget(key);
+        let partition = followed.partition.id();
+        // A transient error has been logged where it was detected.
+        if is_outdated || error.is_transient() {
+            tracing::debug!(%partition, %error, "failed to replicate a partition; will retry");
+        } else {
+            tracing::error!(%partition, %error, "failed to replicate a partition; will retry");
+        }
     }
 
     /// Returns the earliest time at which a delayed partition is due.
@@ -442,8 +443,8 @@ impl<E: LeaderEndpoint> Fetcher<E> {
         self.dirty.push(key);
         if let Err(error) = done {
             self.refused(key, &error);
-        } else if let Some(followed) = self.partitions.get_mut(&key) {
-            followed.failures = 0;
+        } else if self.partitions.get_mut(&key).is_some_and(|it| std::mem::take(&mut it.failures) > 0) {
+            self.mailbox.problems.lock().remove(&key);
         }
     }
 
@@ -485,11 +486,14 @@ impl<E: LeaderEndpoint> Fetcher<E> {
                 }
                 Answer::MovedToTieredStorage => {
                     partition.restart_from_remote();
-                    self.delay(key);
+                    self.delay(
+                        key,
+                        "its log must first restart after the segments in remote storage".to_owned(),
+                    );
                 }
                 Answer::Refused(reason) => {
                     tracing::debug!(partition = %partition.id(), reason, "the leader rejected a fetch");
-                    self.delay(key);
+                    self.delay(key, format!("the leader rejects its fetches: {reason}"));
                 }
             }
         }
@@ -517,16 +521,22 @@ impl<E: LeaderEndpoint> Fetcher<E> {
         match (done, self.partitions.get_mut(&key)) {
             (Err(error), _) => self.refused(key, &error),
             (Ok(()), Some(followed)) if followed.failures < CORRECTIONS_MAX => followed.failures += 1,
-            (Ok(()), _) => self.delay(key),
+            (Ok(()), _) => {
+                self.delay(key, "the leader keeps rejecting its position after truncations".to_owned());
+            }
         }
     }
 
-    /// Backs off from fetching the partition.
-    fn delay(&mut self, key: PartitionKey) {
-        let Some(followed) = self.partitions.get_mut(&key) else { return };
+    /// Backs off from fetching the partition. Returns whether `problem` is new.
+    fn delay(&mut self, key: PartitionKey, problem: String) -> bool {
+        let Some(followed) = self.partitions.get_mut(&key) else { return false };
         let wait = BACKOFF_MIN.saturating_mul(1 << followed.failures.min(10)).min(self.backoff_max);
         followed.failures = followed.failures.saturating_add(1);
         self.suspend(key, Instant::now() + wait);
+        let mut problems = self.mailbox.problems.lock();
+        let is_new = problems.get(&key) != Some(&problem);
+        problems.insert(key, problem);
+        is_new
     }
 
     /// Takes the partition out of the fetch session until the given time.

@@ -28,6 +28,7 @@ pub fn evaluate(snapshot: &Snapshot) -> Vec<Finding> {
     findings.extend(partitions::racks(snapshot));
     findings.extend(nodes::disks(snapshot));
     findings.extend(nodes::clock_skew(snapshot));
+    partitions::merge_out_of_sync_reasons(&mut findings);
     if matches!(snapshot.quorum, Quorum::Leaderless) {
         // The metadata may be outdated, so it proves nothing, and no controller could act on it.
         let destructive = [checks::BROKER_DOWN.name, checks::PARTITIONS_OFFLINE.name];

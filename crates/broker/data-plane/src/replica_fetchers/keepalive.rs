@@ -24,6 +24,7 @@ pub(super) async fn run(
     health: &LinkHealth,
 ) {
     while let Some(is_stalled) = watch_interval(mailbox, &partition_count).await {
+        health.note_silence(is_stalled.then_some(INTERVAL));
         if is_stalled {
             health.note_ping(endpoint.ping().await.err().map(|error| error.reason));
         } else {

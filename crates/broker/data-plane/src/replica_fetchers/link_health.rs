@@ -1,5 +1,7 @@
 //! Explains why a follower does not replicate from a leader, in the log and for the doctor.
 
+use std::time::Duration;
+
 use model::BrokerId;
 use network::peer::PeerError;
 use parking_lot::Mutex;
@@ -12,6 +14,8 @@ const FAILURES_MAX: usize = 2;
 pub(super) struct LinkHealth {
     leader: BrokerId,
     state: Mutex<State>,
+    /// Time since the fetcher's last response, counted only while it has partitions.
+    silence: Mutex<Duration>,
 }
 
 #[derive(Debug, Default)]
@@ -24,7 +28,17 @@ struct State {
 
 impl LinkHealth {
     pub(super) fn new(leader: BrokerId) -> Self {
-        Self { leader, state: Mutex::default() }
+        Self { leader, state: Mutex::default(), silence: Mutex::default() }
+    }
+
+    /// Adds an interval without a response. `None` ends the silence.
+    pub(super) fn note_silence(&self, interval: Option<Duration>) {
+        let mut silence = self.silence.lock();
+        *silence = interval.map_or(Duration::ZERO, |interval| *silence + interval);
+    }
+
+    pub(super) fn silence(&self) -> Duration {
+        *self.silence.lock()
     }
 
     pub(super) fn note_ping(&self, error: Option<String>) {
@@ -78,7 +92,7 @@ impl State {
 
 #[test]
 fn timeouts_point_at_the_mtu_only_while_pings_succeed() {
-    let timeout = PeerError::TimedOut { address: "a:1".to_owned(), timeout: std::time::Duration::ZERO };
+    let timeout = PeerError::TimedOut { address: "a:1".to_owned(), timeout: Duration::ZERO };
     let health = LinkHealth::new(BrokerId(1));
     for _ in 0..FAILURES_MAX {
         assert_eq!(health.problem(), None);

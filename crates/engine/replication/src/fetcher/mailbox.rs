@@ -1,5 +1,6 @@
 //! Commands for a fetcher. Each ends the fetch that is waiting at the leader.
 
+use std::collections::HashMap;
 use std::sync::Arc;
 
 use model::LeaderEpoch;
@@ -15,6 +16,8 @@ use crate::partition::Partition;
 pub struct Mailbox {
     pub(super) commands: Mutex<Vec<Command>>,
     pub(super) signal: Notify,
+    /// The last error of each partition that is backing off.
+    pub(super) problems: Mutex<HashMap<PartitionKey, String>>,
     /// Number of fetches that got a response.
     pub answered: Counter,
 }
@@ -43,6 +46,12 @@ impl Mailbox {
 
     pub fn stop(&self) {
         self.send(Command::Stop);
+    }
+
+    /// Returns why the fetcher has last failed to replicate the partition, unless it has succeeded since.
+    #[must_use]
+    pub fn problem(&self, key: PartitionKey) -> Option<String> {
+        self.problems.lock().get(&key).cloned()
     }
 
     pub(super) fn send(&self, command: Command) {

@@ -561,3 +561,46 @@ async fn a_new_log_start_is_reported_once_it_is_stored_and_no_fetch_waits_for_th
     fetcher.step().await;
     assert_eq!(fetcher.partitions[&key].requested.unwrap().log_start_offset, Offset(1));
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_partition_is_retried_after_any_error_and_its_problem_is_known_meanwhile() {
+    let key = (TOPIC_ID, 0);
+    for error in [PartitionError::Deleted, PartitionError::NotReplica(BrokerId(1)), PartitionError::Offline] {
+        let mut fetcher = moving(1, &[BrokerId(1)], 1_000);
+        fetcher.step().await;
+        let problem = error.to_string();
+        let sent_bytes = fetcher.endpoint.sent_bytes;
+        fetcher.note(key, Err(error));
+        assert_eq!(fetcher.mailbox.problem(key), Some(problem));
+        for _ in 0..3 {
+            fetcher.step().await;
+        }
+        assert!(fetcher.endpoint.sent_bytes > sent_bytes);
+        assert_eq!(fetcher.mailbox.problem(key), None);
+    }
+}
+
+/// The metadata change that ends the wait keeps the leader epoch, so the fetcher gets no command.
+#[tokio::test(start_paused = true)]
+async fn a_replica_with_a_replaced_disk_is_fetched_once_it_has_left_the_isr() {
+    let config = LogConfig::default();
+    let replicas = vec![BrokerId(1), BrokerId(2)];
+    let image = PartitionImage {
+        isr: replicas.clone(),
+        replicas,
+        directories: vec![Uuid::from_u128(55 << 100); 2],
+        leader: Some(BrokerId(2)),
+        ..PartitionImage::default()
+    };
+    let host = host(log_manager(&SimFs::new()), &config);
+    let id = TopicPartition::new("orders", 0);
+    let partition = Partition::new(id, TOPIC_ID, host, Arc::new(image.clone()), Arc::new(config.into()));
+    let mailbox = Arc::new(Mailbox::default());
+    mailbox.follow(&partition, LeaderEpoch(0));
+    let mut fetcher = Fetcher::new(Silent, mailbox, || NOW, Duration::from_secs(1));
+    assert!(!fetcher.apply_commands().await);
+    assert_eq!(fetcher.changed(), []);
+    partition.follow(&Arc::new(PartitionImage { isr: vec![BrokerId(2)], partition_epoch: 1, ..image }));
+    sleep(Duration::from_secs(1)).await;
+    assert_eq!(fetcher.changed().len(), 1);
+}

@@ -143,7 +143,8 @@ impl Partition {
     }
 
     /// Returns the rate at which this replica may fetch, if it is throttled and not in sync.
-    pub(crate) fn follower_rate(&self) -> Option<Rate> {
+    #[must_use]
+    pub fn follower_rate(&self) -> Option<Rate> {
         let (state, me) = (self.lock(), self.host.node_id);
         let is_listed = self.settings.throttles.load().follower.contains(self.id.partition, me);
         let rate = self.host.throttles.follower.rate(is_listed, state.image.move_throttle(me));

@@ -57,6 +57,19 @@ pub(super) fn availability(snapshot: &Snapshot) -> Vec<Finding> {
     findings
 }
 
+/// Appends the brokers' reasons for their out-of-sync replicas to the finding about under-replicated partitions. Without that finding,
+/// the reasons are outdated.
+pub(super) fn merge_out_of_sync_reasons(findings: &mut Vec<Finding>) {
+    let is_of_check = |finding: &Finding| finding.check == checks::UNDER_REPLICATED.name;
+    let reasons: Vec<Finding> =
+        findings.extract_if(.., |it| is_of_check(it) && it.subject.starts_with("broker ")).collect();
+    let Some(finding) = findings.iter_mut().find(|it| is_of_check(it)) else { return };
+    for reason in reasons.iter().take(NAMES_MAX) {
+        finding.message += ". ";
+        finding.message += &reason.message;
+    }
+}
+
 fn under_min_isr(snapshot: &Snapshot, topic: &Topic) -> Option<Finding> {
     let min_isr = *snapshot.min_isr.get(&*topic.name)?;
     let refuses = |partition: &&Partition| refuses_writes(snapshot, topic, partition);

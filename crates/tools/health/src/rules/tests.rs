@@ -256,3 +256,18 @@ fn balancing_is_advised_if_one_broker_would_inherit_many_leaderships() {
     assert!(message(&orders[..3], 40).unwrap().ends_with("up to 80 partitions; balancing lowers that to 60"));
     assert_eq!((message(&orders[..3], 4), message(&orders, 40)), (None, None));
 }
+
+#[test]
+fn under_replicated_partitions_have_the_reasons_that_their_brokers_report() {
+    let reason = "On broker 2, orders-0 is catching up, with a lag of 7";
+    let lacking = format!("1 partition with fewer replicas in sync than assigned: orders-0. {reason}");
+    for (isr, expected) in [(&[1][..], vec![lacking]), (&[1, 2], Vec::new())] {
+        let mut snapshot = cluster(&["a", "b"], &[(&[1, 2], isr)]);
+        let findings = vec![checks::UNDER_REPLICATED.finding("broker 2", reason.to_owned())];
+        let report = Some(NodeReport { node_id: 2, time_ms: 0, findings });
+        snapshot
+            .brokers
+            .insert(BrokerId(2), BrokerState { log_dirs: Vec::new(), report, clock_offset_ms: None });
+        assert_eq!(messages(&snapshot), expected);
+    }
+}
