@@ -98,6 +98,8 @@ struct Timing {
     prompt_from: Duration,
     /// Operations below this path do not return.
     hung_below: Option<&'static str>,
+    /// Writes below this path fail.
+    broken_below: Option<&'static str>,
     /// Reports when an operation has been made so many more times.
     trigger: Option<(Operation, u32, oneshot::Sender<()>)>,
 }
@@ -128,6 +130,7 @@ impl Disk {
                 is_idle: false,
                 prompt_from: Duration::ZERO,
                 hung_below: None,
+                broken_below: None,
                 trigger: None,
             })),
             queue: Arc::new(Queue::new()),
@@ -249,6 +252,10 @@ impl Disk {
 
     pub(crate) fn set_hung(&self, below: Option<&'static str>) {
         self.disturb().hung_below = below;
+    }
+
+    pub(crate) fn fail_writes(&self, below: &'static str) {
+        self.disturb().broken_below = Some(below);
     }
 
     pub(crate) fn set_idle(&self, is_idle: bool) {
@@ -540,6 +547,9 @@ impl DiskFile {
 impl File for DiskFile {
     fn write_at(&self, parts: &[IoSlice<'_>], at: u64) -> io::Result<()> {
         self.disk.wait_while_hung(&self.path);
+        if self.disk.timing.lock().broken_below.is_some_and(|dir| self.path.starts_with(dir)) {
+            return Err(Errno::IO.into());
+        }
         self.disk.write(&self.path, &*self.file, parts, at)
     }
     fn read_at(&self, buffer: &mut [u8], at: u64) -> io::Result<usize> {

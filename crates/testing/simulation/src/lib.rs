@@ -2,7 +2,7 @@
 //! disks that lose unsynced data.
 //!
 //! ```text
-//! seed ─▶ plan ─▶ scenario:  nodes start ─▶ workloads and faults ─▶ repair ─▶ convergence ─▶ final checks
+//! seed ─▶ plan ─▶ scenario:  nodes start ─▶ workloads and faults ─▶ repair ─▶ convergence ─▶ final checks ─▶ reuse
 //!                                               │ what clients were told, and what they read      │
 //!                                               └──────────────────▶ ledger ◀─────────────────────┘
 //! ```
@@ -39,6 +39,7 @@ mod reassignments;
 mod recovery;
 mod rehearsals;
 mod restore;
+mod reuse;
 mod runner;
 mod scenario;
 mod seeds;

@@ -20,7 +20,7 @@ use crate::random::{one_in, pause, pick};
 use crate::world::{Phase, World};
 use crate::{
     alarms, availability, clocks, convergence, faults, history, lookups, reassignments, rehearsals, restore,
-    workloads,
+    reuse, workloads,
 };
 
 /// Limit for each step that follows the faults, or precedes them.
@@ -75,10 +75,13 @@ async fn play(world: Rc<World>, script: &Script) {
     step("the final checks", join_all(final_checks)).await;
     step("the lookups", lookups::check(&world)).await;
     convergence::resources(&world).await;
+    step("the use of everything", Box::pin(reuse::check(&world))).await;
     if matches!(world.plan.focus, Focus::Tables | Focus::Tiering) {
         step("the restore", Box::pin(restore::check(&world))).await;
     } else if world.plan.focus == Focus::Damage {
         step("the removal on all nodes", Box::pin(faults::operator::act_on_all(&world))).await;
+    } else if world.plan.log_dirs.len() > 1 && world.plan.brokers.len() > 1 {
+        step("the return to a failed disk's broker", Box::pin(reuse::after_failed_dir(&world))).await;
     }
 }
 
