@@ -1,4 +1,4 @@
-//! Chooses the next log to compact, tracks each log's progress, and skips logs whose compaction failed.
+//! Chooses the next log to compact, tracks each log's progress, and retries failed compactions after a delay.
 
 use std::collections::{HashMap, HashSet};
 use std::path::{Path, PathBuf};
@@ -10,7 +10,6 @@ use timebase::Monotonic;
 
 use super::run::{Run, RunOptions, RunOutcome, RunStats};
 use super::{CleanError, Pace};
-use crate::error::StorageError;
 use crate::flush::FlushTarget;
 use crate::log::{Candidate, LogConfig};
 use crate::log_manager::{LogManager, ManagedLog};
@@ -36,8 +35,9 @@ impl Default for CleanerOptions {
 /// Minimum size of one read.
 const READ_BYTES_MIN: u64 = 64 << 10;
 const READ_BYTES_MAX: u64 = 8 << 20;
-/// Delay before compaction is retried after a disk-full error.
-const RETRY_MS: i64 = 60_000;
+/// Limits on the delay before a failed compaction is retried. It doubles with each failure, since a run may read the whole log.
+const RETRY_MS_MIN: i64 = 15_000;
+const RETRY_MS_MAX: i64 = 240_000;
 
 /// The result of a successful compaction run.
 #[derive(Clone, Debug, PartialEq)]
@@ -93,8 +93,20 @@ struct FailedLog {
     dir: PathBuf,
     dirty_bytes: u64,
     error: String,
-    /// `None` means no retry until the broker restarts.
-    retry_at: Option<Monotonic>,
+    delay_ms: i64,
+    retry_at: Monotonic,
+}
+
+/// Releases a log for the next run, also after a panic.
+struct InProgress<'a> {
+    cleaner: &'a LogCleaner,
+    log: &'a ManagedLog,
+}
+
+impl Drop for InProgress<'_> {
+    fn drop(&mut self) {
+        self.cleaner.state.lock().in_progress.remove(self.log.partition());
+    }
 }
 
 impl LogCleaner {
@@ -135,9 +147,8 @@ impl LogCleaner {
     /// threads may call it concurrently.
     pub fn clean_filthiest(&self, pace: &dyn Pace) -> Option<CleanedLog> {
         let (log, candidate, config) = self.choose(pace)?;
-        let cleaned = self.clean(&log, candidate, &config, pace);
-        self.state.lock().in_progress.remove(log.partition());
-        cleaned
+        let _in_progress = InProgress { cleaner: self, log: &log };
+        self.clean(&log, candidate, &config, pace)
     }
 
     /// Returns the log with the largest dirty ratio among those due for compaction. An overdue log needs no
@@ -155,7 +166,7 @@ impl LogCleaner {
         let (mut max_dirty_ratio, mut max_compaction_delay_ms) = (0f64, 0);
         for log in &logs {
             let aside = state.failed_logs.get(log.partition());
-            let is_aside = aside.is_some_and(|aside| aside.retry_at.is_none_or(|at| at > monotonic));
+            let is_aside = aside.is_some_and(|aside| aside.retry_at > monotonic);
             if is_aside
                 || state.in_progress.contains(log.partition())
                 || log.dir().is_offline()
@@ -163,12 +174,19 @@ impl LogCleaner {
             {
                 continue;
             }
-            let Some((candidate, config)) = self.candidate(log, now) else { continue };
+            let found = self.candidate(log, now);
+            let is_due =
+                found.as_ref().is_some_and(|(it, config)| it.is_due(config.min_cleanable_dirty_ratio));
+            // No run would ever clear the failure of a log that needs none, for example after its policy has changed.
+            if aside.is_some() && !is_due && log.lock().is_ok_and(|log| log.damage().is_empty()) {
+                state.failed_logs.remove(log.partition());
+            }
+            let Some((candidate, config)) = found else { continue };
             max_dirty_ratio = max_dirty_ratio.max(candidate.dirty_ratio());
             max_compaction_delay_ms = max_compaction_delay_ms.max(candidate.overdue_ms);
             let is_better =
                 best.as_ref().is_none_or(|(_, best, _)| candidate.dirty_ratio() > best.dirty_ratio());
-            if candidate.is_due(config.min_cleanable_dirty_ratio) && is_better {
+            if is_due && is_better {
                 best = Some((log, candidate, config));
             }
         }
@@ -264,7 +282,7 @@ impl LogCleaner {
     }
 
     /// Handles a failed run. A log that was changed or deleted meanwhile is checked again. Any other is
-    /// marked uncleanable, so that compaction of the remaining logs continues.
+    /// marked uncleanable until its retry, so that compaction of the remaining logs continues.
     fn failed(&self, log: &Arc<ManagedLog>, candidate: &Candidate, error: &CleanError, now: Monotonic) {
         let CleanError::Storage(storage) = error else { return };
         log.check_disk(storage);
@@ -272,25 +290,23 @@ impl LogCleaner {
         if log.lock().is_err() {
             return;
         }
-        let (is_full, is_corrupt) = (
-            storage.is_full_disk(),
-            storage.damaged_file().is_some() || matches!(storage, StorageError::Damaged { .. }),
-        );
         let (topic, partition) = (&log.partition().topic, log.partition().partition);
-        if is_full {
+        if storage.is_full_disk() {
             tracing::error!(%topic, partition, %error, "failed to compact a log: the disk is full; will retry");
-        } else if is_corrupt {
-            tracing::error!(%topic, partition, %error, "failed to compact a log; will retry once it is repaired");
         } else {
-            tracing::error!(%topic, partition, %error, "failed to compact a log; it will not be compacted until the broker restarts");
+            tracing::error!(%topic, partition, %error, "failed to compact a log; will retry");
         }
+        let failed_logs = &mut self.state.lock().failed_logs;
+        let delay_ms = failed_logs.get(log.partition()).map_or(0, |last| 2 * last.delay_ms);
+        let delay_ms = delay_ms.clamp(RETRY_MS_MIN, RETRY_MS_MAX);
         let aside = FailedLog {
             topic_id: log.topic_id(),
             dir: log.dir().path().to_owned(),
             dirty_bytes: candidate.dirty_bytes,
             error: error.to_string(),
-            retry_at: (is_full || is_corrupt).then(|| now.plus_ms(RETRY_MS)),
+            delay_ms,
+            retry_at: now.plus_ms(delay_ms),
         };
-        self.state.lock().failed_logs.insert(log.partition().clone(), aside);
+        failed_logs.insert(log.partition().clone(), aside);
     }
 }

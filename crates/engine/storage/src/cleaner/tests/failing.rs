@@ -53,6 +53,23 @@ fn a_full_disk_ends_the_run_and_it_is_tried_again_later() {
 }
 
 #[test]
+fn a_run_is_retried_after_any_error_that_leaves_the_directory_online() {
+    for errno in [Errno::MFILE, Errno::NOMEM, Errno::ROFS, Errno::BUSY] {
+        let mut world = dirty();
+        for delay_ms in [15_000, 30_000] {
+            world.fs.fail_write(0, errno);
+            assert!(world.clean().is_none() && world.cleaner.failure(&partition()).is_some(), "{errno}");
+            world.pass(delay_ms - 1);
+            assert!(world.clean().is_none(), "not before the delay has passed");
+            world.pass(1);
+        }
+        assert!(world.clean().is_some(), "{errno}");
+        assert_eq!(world.cleaner.failure(&partition()), None);
+        world.check();
+    }
+}
+
+#[test]
 fn no_space_for_the_key_file_compacts_as_much_as_the_map_holds() {
     let mut world = dirty_with_a_small_map();
     let all = dirty_with_a_small_map().clean().unwrap().end_offset;
@@ -88,7 +105,7 @@ fn corrupt_segment_marks_only_its_log_uncleanable() {
     assert!(world.clean().is_none());
     assert_eq!(world.cleaner.uncleanable(Path::new("/data")).partitions, 1);
     world.pass(1_000_000);
-    assert!(world.clean().is_none(), "until the next start");
+    assert!(world.clean().is_none(), "until it is repaired");
     let before = world.log.lock().unwrap().segment_count();
     assert!(before > 1, "the log is as it was");
 }
