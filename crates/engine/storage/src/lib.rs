@@ -58,6 +58,7 @@ mod tombstones;
 mod txn_index;
 pub mod validate;
 mod verify;
+mod verifying;
 pub mod wakeups;
 
 pub use batch_cursor::BatchCursor;

@@ -47,6 +47,7 @@ mod tiered;
 mod timestamps;
 mod transactions;
 mod truncate;
+mod trusted;
 mod unsynced;
 
 use std::sync::Arc;
@@ -82,6 +83,8 @@ use stored::Stored;
 use tiered::Tiered;
 pub use tiered::{SegmentToCopy, TieredStart};
 pub use timestamps::{TimeLookup, TimestampOffset, first_record_at};
+pub use trusted::TRUST_MS;
+use trusted::TrustedOffsets;
 
 /// A partition's log.
 #[derive(Debug)]
@@ -97,6 +100,7 @@ pub struct Log {
     gaps: Gaps,
     epochs: Epochs,
     producers: ProducerState,
+    trusted: TrustedOffsets,
     /// `None` before the first append.
     stored: Option<Box<Stored>>,
     /// A truncation or compaction failed halfway, so the files no longer match the in-memory state.

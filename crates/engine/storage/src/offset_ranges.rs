@@ -42,8 +42,9 @@ impl OffsetRanges {
         first
     }
 
-    pub(crate) fn covers(&self, offsets: &Range<Offset>) -> bool {
-        self.first_from(offsets.start).is_some_and(|it| it.start <= offsets.start && offsets.end <= it.end)
+    /// Returns the first offset from `from` on that the set lacks.
+    pub(crate) fn first_absent(&self, from: Offset) -> Offset {
+        self.first_from(from).filter(|range| range.start <= from).map_or(from, |range| range.end)
     }
 
     pub(crate) fn overlaps(&self, offsets: &Range<Offset>) -> bool {
@@ -77,7 +78,8 @@ mod tests {
             set.insert_or_evict(Offset(range.start)..Offset(range.end));
         }
         assert_eq!(set.0, [Offset(0)..Offset(6), Offset(8)..Offset(9)]);
-        assert!(!set.covers(&(Offset(5)..Offset(9))) && !set.overlaps(&(Offset(6)..Offset(8))));
+        assert_eq!([5, 7].map(|from| set.first_absent(Offset(from))), [Offset(6), Offset(7)]);
+        assert!(!set.overlaps(&(Offset(6)..Offset(8))));
     }
 
     #[test]
@@ -90,11 +92,13 @@ mod tests {
             exact.extend(new.start.0..new.end.0);
             wide.insert_or_widen(new.clone());
             narrow.insert_or_evict(new.clone());
-            assert!(narrow.covers(&new) && wide.0.len().max(narrow.0.len()) <= RANGES_MAX);
+            assert!(
+                narrow.first_absent(new.start) >= new.end && wide.0.len().max(narrow.0.len()) <= RANGES_MAX
+            );
         }
         for offset in 0..3_010 {
             let one = Offset(offset)..Offset(offset + 1);
-            assert!(if exact.contains(&offset) { wide.overlaps(&one) } else { !narrow.covers(&one) });
+            assert!(if exact.contains(&offset) { wide.overlaps(&one) } else { !narrow.overlaps(&one) });
         }
     }
 }

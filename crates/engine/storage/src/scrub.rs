@@ -11,11 +11,12 @@
 
 mod placeholders;
 mod progress;
+mod reads;
 mod repair;
 
 use std::collections::BTreeMap;
 use std::io;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::{Arc, Weak};
 
 use model::{Millis, Offset, TopicPartition};
@@ -25,16 +26,17 @@ use crate::cleaner::Pace;
 use crate::damage::Damage;
 use crate::error::StorageError;
 use crate::extent::Extent;
-use crate::fs::{File, Fs, Open, serving};
+use crate::fs::{File, Fs, Open};
 use crate::gaps::{GapIndex, GapLimits, OffsetCheck};
 use crate::location::{LOG_SUFFIX, LogLocation, parse_file_name};
-use crate::log::{Log, LogSlice, SegmentToCopy};
+use crate::log::{Log, SegmentToCopy};
 use crate::log_manager::{LogDir, LogManager, LogOwners, ManagedLog, Suspicion, dir_name};
 use crate::meta_properties::META_PROPERTIES;
-use crate::sparse_batches::SparseBatches;
 use crate::summary::Summary;
-use crate::verify::{verify, verify_mapped};
+use crate::verify::verify;
 use progress::Progress;
+use reads::check;
+pub use reads::{check_read, check_untrusted};
 pub use repair::{Copies, RepairError, check_copy, repair};
 
 /// Bytes charged to the throttle for opening a log, so that a pass over many small logs is throttled too.
@@ -341,56 +343,12 @@ pub fn search(log: &Log, end: Offset) -> impl FnOnce() -> Option<Damage> + use<>
     }
 }
 
-/// Verifies the batches of a read before they are served, and returns their `LogRead::has_sparse_batches`. Call this without a lock.
-/// Blocks on disk I/O.
-///
-/// # Errors
-/// `Corrupt`, which the caller must pass to [`ManagedLog::check_disk`]; `Io`.
-pub fn check_read(log: &ManagedLog, slice: &LogSlice, extent: &Extent) -> Result<bool, StorageError> {
-    let mut sparse = SparseBatches::default();
-    let found = serving::run_blocking_read(|| {
-        let epochs = log.lock().map_or_default(|log| log.epochs().clone());
-        let with_epochs = Extent { epochs, ..extent.clone() };
-        let mut position = extent.positions.start;
-        let mut found = verify_mapped(slice.source(), &with_epochs, &mut |header| {
-            position += header.size() as u64;
-            sparse.note(header);
-        })?;
-        // The search for the end of the read has skipped a batch whose offset is too low.
-        if found.is_empty() && position < extent.positions.end {
-            found.push(Damage::missing(extent.segment, extent.offsets.clone(), position));
-        }
-        match found {
-            found if found.is_empty() || log.lock().is_ok_and(|log| !log.is_outdated(extent)) => Ok(found),
-            _ => Err(io::Error::other("the log was truncated during the read")),
-        }
-    });
-    check(extent, found)?;
-    if let Ok(mut locked) = log.lock() {
-        locked.check_first_batch(extent)?;
-        locked.add_sparse_batches(extent.segment, &sparse);
-    }
-    // Including a compaction gap before the batches joins them to the previous read.
-    log.mark_verified(extent.offsets.start.min(extent.readable.start)..extent.offsets.end);
-    Ok(sparse.affect(&extent.offsets, &extent.readable))
-}
-
 /// Verifies a segment before it is uploaded. Afterwards every replica may delete its own, intact copy. Slow.
 ///
 /// # Errors
 /// `Corrupt`, which the caller must pass to [`ManagedLog::check_disk`]; `Io`.
 pub fn check_before_upload(segment: &SegmentToCopy) -> Result<(), StorageError> {
     check(&segment.extent, verify(&*segment.file, &segment.extent, None))
-}
-
-fn check(extent: &Extent, found: io::Result<Vec<Damage>>) -> Result<(), StorageError> {
-    let path = PathBuf::from(format!("{:020}{LOG_SUFFIX}", extent.segment.0));
-    match found.map_err(|error| StorageError::io(&path, error))?.pop() {
-        Some(Damage { positions, reason, .. }) => {
-            Err(StorageError::Corrupt { path, position: positions.start, reason })
-        }
-        None => Ok(()),
-    }
 }
 
 /// Returns whether `bytes` from `offset` on are read correctly, or are known not to be.

@@ -105,6 +105,8 @@ struct Excuse {
 static EXCUSES: Mutex<Vec<Excuse>> = Mutex::new(Vec::new());
 /// The lines that contain [`UNCERTAIN`].
 static UNCERTAINTIES: Mutex<Vec<String>> = Mutex::new(Vec::new());
+/// The machine, log and time of each bit that has flipped in a segment of a running node.
+static FLIPS: Mutex<Vec<(Machine, String, Duration)>> = Mutex::new(Vec::new());
 static STOPPING: Mutex<Vec<Process>> = Mutex::new(Vec::new());
 
 static IS_MUTED: AtomicBool = AtomicBool::new(false);
@@ -121,6 +123,17 @@ pub(crate) fn expect(machine: Machine, cause: Cause) {
         storage::log::set_deep_checks(false);
     }
     EXCUSES.lock().push(Excuse { machine, cause, until: Duration::MAX, is_reported: false });
+}
+
+/// Notes that a bit has flipped in a batch that a running node may still trust.
+pub(crate) fn note_flip(machine: Machine, log: String) {
+    FLIPS.lock().push((machine, log, elapsed()));
+}
+
+/// Returns whether a consumer may get a damaged batch of this log, because the node's trust in it need not have expired yet.
+pub(crate) fn may_serve_damage(machine: Machine, log: &str) -> bool {
+    let is_recent = |at: Duration| elapsed() <= at + Duration::from_millis(storage::log::TRUST_MS);
+    FLIPS.lock().iter().any(|it| it.0 == machine && it.1 == log && is_recent(it.2))
 }
 
 /// Ends a machine's excuses for this cause.

@@ -179,9 +179,8 @@ pub(crate) async fn fetch(
         if let Err(error) = model::batch::check_crc(batch) {
             // The final check of every replica fails unless the damage is repaired by then.
             let log = format!("{topic}-{partition}");
-            let is_damaged =
-                |machine| alarms::is_excused(machine, Duration::ZERO, |cause| cause.damages(&log));
-            assert!(Machine::named(&host(broker.0)).is_some_and(is_damaged), "{log} on {broker}: {error}");
+            let is_excused = |machine| alarms::may_serve_damage(machine, &log);
+            assert!(Machine::named(&host(broker.0)).is_some_and(is_excused), "{log} on {broker}: {error}");
             return Err(ClientError::Invalid(error.to_string()));
         }
         assert!(

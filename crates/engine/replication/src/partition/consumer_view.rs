@@ -85,7 +85,7 @@ impl ConsumerView {
     /// first `runs_max` runs of adjacent batches are left for the next read.
     ///
     /// # Errors
-    /// The disk fails.
+    /// A batch is damaged, or the disk fails.
     #[inline]
     pub fn parts(
         self,
@@ -171,13 +171,11 @@ fn end_with_marker(header: &BatchHeader, batch: &LogSlice) -> io::Result<Option<
     ]))
 }
 
-/// Returns the first batch of `slice` and the offset delta of its last record, or `None` if it is damaged.
+/// Returns the first batch of `slice` and the offset delta of its last record, or `None` if it was stored with invalid records.
 fn load(header: &BatchHeader, slice: &LogSlice) -> io::Result<Option<(Vec<u8>, i32)>> {
     let mut batch = Vec::new();
     slice.part(0..header.size()).read_to(&mut batch)?;
-    if check_crc(&batch).is_err() {
-        return Ok(None);
-    }
+    check_crc(&batch).map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error.to_string()))?;
     let last_delta = with_records(header, &batch, |mut records| {
         records.try_fold(0, |_, record| record.map(|it| it.offset_delta)).map_err(|error| error.to_string())
     });

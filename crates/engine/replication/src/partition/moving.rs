@@ -6,10 +6,11 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use model::{Millis, Offset};
-use storage::CopyPosition;
 use storage::fs::read_limit::Exemption;
 use storage::log::{Log, LogSlice, StorageError};
 use storage::log_manager::{FutureLog, LogGone, ManagedLog};
+use storage::scrub::check_untrusted;
+use storage::{CopyPosition, Extent};
 use timebase::Monotonic;
 
 use super::{Closed, Partition, PartitionError, failed};
@@ -31,7 +32,7 @@ pub struct Copied {
 
 /// The next step for the copy.
 enum Next {
-    Append(LogSlice, Offset),
+    Append(LogSlice, Box<Extent>, Offset),
     /// Nothing to copy; only the log start offset may have changed.
     Nothing(Offset),
     Truncate(Offset),
@@ -108,7 +109,9 @@ pub(crate) fn copy_round(
             follow_start(&mut *locked(future)?, start).map_err(of_copy)?;
             copied.is_complete = true;
         }
-        Next::Append(slice, start) => {
+        Next::Append(slice, extent, start) => {
+            // The copy would refuse a wrong checksum too, but the damage must reach the repair of the original.
+            check_untrusted(log, &slice, &extent, now).map_err(|error| failed(log, error))?;
             let mut records = Vec::with_capacity(slice.len());
             let read = slice.read_to(&mut records);
             read.map_err(|source| {
@@ -164,8 +167,8 @@ fn next(
         copy.start_with_producers(producers).map_err(|error| copy_failed(future, error))?;
     }
     let read = original.read(offset, end, max_bytes, true).map_err(|error| failed(log, error))?;
-    Ok(match read.slice {
-        Some(slice) => Next::Append(slice, start),
+    Ok(match read.slice.zip(read.extent) {
+        Some((slice, extent)) => Next::Append(slice, Box::new(extent), start),
         // Compaction may have removed the last records.
         None if read.next_offset < end || offset < end => {
             return Err(PartitionError::OffsetOutOfRange {

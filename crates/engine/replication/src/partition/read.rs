@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use model::{BrokerId, LeaderEpoch, Millis, Offset};
 use storage::log::{Log, LogSlice, StorageError};
-use storage::scrub::check_read;
+use storage::scrub::{check_read, check_untrusted};
 use storage::{AbortedTxn, Extent, ManagedLog, ReadBounds};
 
 use super::{Partition, PartitionError, State, failed};
@@ -86,17 +86,18 @@ pub struct PartitionRead {
     pub is_in_sync: bool,
     /// See `LogRead::has_sparse_batches`.
     pub(super) has_sparse_batches: bool,
-    /// Set unless the slice is among the log's latest batches.
+    /// Set unless the slice is among the log's latest batches, and can be sent without reading it.
     pub(super) old_read: Option<Box<OldRead>>,
 }
 
-/// A read of records that were not written just now.
+/// A read whose batches may have to be verified.
 #[derive(Debug)]
 pub(super) struct OldRead {
     log: Arc<ManagedLog>,
     extent: Extent,
     offset: Offset,
-    /// Whether the batches are older than this process, and nothing has verified them.
+    located_at: Millis,
+    /// Whether some of the batches were neither written nor verified lately. See `Log::is_trusted`.
     pub(super) is_unverified: bool,
     /// Whether the reader needs them verified in any case.
     pub(super) is_critical: bool,
@@ -184,33 +185,39 @@ impl PartitionRead {
     pub fn verify(&mut self) -> Result<(), PartitionError> {
         let old = self.old_read.as_mut().filter(|old| !old.is_ready);
         let (Some(old), Some(slice)) = (old, &self.slice) else { return Ok(()) };
-        if old.is_unverified || old.is_critical {
-            self.has_sparse_batches =
-                check_read(&old.log, slice, &old.extent).map_err(|error| failed(&old.log, error))?;
-        }
+        let checked = if old.is_critical {
+            check_read(&old.log, slice, &old.extent)
+        } else if old.is_unverified {
+            check_untrusted(&old.log, slice, &old.extent, old.located_at)
+        } else {
+            Ok(self.has_sparse_batches)
+        };
+        self.has_sparse_batches = checked.map_err(|error| failed(&old.log, error))?;
         old.log.note_old_read(old.offset, slice.len());
         old.is_ready = true;
         Ok(())
     }
 
-    /// Runs `scan` on the slice. Returns `None` if there is no slice, or if a batch cannot be parsed, which the client reports.
+    /// Runs `scan` on the slice. Returns `None` if there is no slice.
     ///
     /// # Errors
-    /// The disk fails. The slice must not be sent without the scan, because the next read of it may succeed.
+    /// A batch is damaged, or the disk fails. The slice must not be sent then.
     pub fn scan<T>(
         &self,
         scan: impl FnOnce(&LogSlice) -> io::Result<Option<T>>,
     ) -> Result<Option<T>, PartitionError> {
-        let source = match self.slice.as_ref().map_or(Ok(None), scan) {
+        let Some(slice) = &self.slice else { return Ok(None) };
+        let source = match scan(slice) {
             Ok(found) => return Ok(found),
             Err(error) => error,
         };
-        if matches!(source.kind(), io::ErrorKind::InvalidData | io::ErrorKind::UnexpectedEof) {
-            return Ok(None);
-        }
-        let Some(OldRead { log, .. }) = self.old_read.as_deref() else {
+        let Some(OldRead { log, extent, .. }) = self.old_read.as_deref() else {
             return Err(PartitionError::Storage(StorageError::Io { path: PathBuf::new(), source }));
         };
+        if matches!(source.kind(), io::ErrorKind::InvalidData | io::ErrorKind::UnexpectedEof) {
+            // Tells damage, which must be repaired, from a truncation during the read.
+            check_read(log, slice, extent).map_err(|error| failed(log, error))?;
+        }
         let path = log.dir().path().join(log.partition().to_string());
         Err(failed(log, StorageError::Io { path, source }))
     }
@@ -244,7 +251,7 @@ impl Partition {
     /// disk fails.
     pub fn locate(&self, request: ReadRequest, now: Millis) -> Result<PartitionRead, PartitionError> {
         let mut state = self.leading(request.current_leader_epoch, now)?;
-        let read = self.read_open(&mut state, request)?;
+        let read = self.read_open(&mut state, request, now)?;
         drop(state);
         self.with_remote_records(read, request)
     }
@@ -266,7 +273,7 @@ impl Partition {
         }
         match self.following(current, now) {
             Ok(mut state) => {
-                let read = self.read_open(&mut state, request)?;
+                let read = self.read_open(&mut state, request, now)?;
                 drop(state);
                 self.with_remote_records(read, request)
             }
@@ -292,7 +299,7 @@ impl Partition {
             return Err(PartitionError::NotReplica(self.host.node_id));
         }
         self.ensure_open(&mut state, now)?;
-        let read = self.read_open(&mut state, request)?;
+        let read = self.read_open(&mut state, request, now)?;
         drop(state);
         read.verified()
     }
@@ -327,6 +334,7 @@ impl Partition {
         &self,
         state: &mut State,
         request: ReadRequest,
+        now: Millis,
     ) -> Result<PartitionRead, PartitionError> {
         let open = self.open_mut(state)?;
         let mut log = open.log.lock()?;
@@ -358,15 +366,18 @@ impl Partition {
             if found.slice.is_some() {
                 read.offset_count = u64::try_from(found.next_offset.0 - request.offset.0).unwrap_or(0);
             }
+            let is_recent = found.slice.as_ref().is_some_and(LogSlice::is_recent);
+            let is_unverified = found.extent.as_ref().is_some_and(|extent| !log.is_trusted(extent, now));
             if let Some(extent) =
-                found.extent.filter(|_| found.slice.as_ref().is_some_and(|slice| !slice.is_recent()))
+                found.extent.filter(|_| !is_recent || is_unverified || found.has_sparse_batches)
             {
                 read.old_read = Some(Box::new(OldRead {
                     log: Arc::clone(&open.log),
                     offset: from,
-                    is_unverified: open.log.is_unverified(extent.offsets()),
+                    located_at: now,
+                    is_unverified,
                     // Coordinators and replicas build on what they read.
-                    is_critical: request.isolation == FetchIsolation::LogEnd,
+                    is_critical: !is_recent && request.isolation == FetchIsolation::LogEnd,
                     is_ready: false,
                     extent,
                 }));

@@ -137,11 +137,11 @@ impl Partition {
             Some(_) => ReadRequest { max_bytes: 0, min_one_batch: false, ..request },
         };
         let mut read = match rate {
-            Some(rate) => self.locate_throttled(&mut state, request, rate, throttled_bytes)?,
-            None => self.read_open(&mut state, request)?,
+            Some(rate) => self.locate_throttled(&mut state, request, rate, throttled_bytes, now)?,
+            None => self.read_open(&mut state, request, now)?,
         };
         drop(state);
-        // An in-sync follower reads what this process has just written.
+        // An in-sync follower reads what this process has just written, unless that trust has expired.
         read.old_read.iter_mut().for_each(|old| old.is_critical = !is_member);
         // A follower outside the ISR may join with any fetch, so `has_more` keeps it checked on each one.
         Ok(PartitionRead { has_more: read.has_more || !is_member, is_in_sync: is_member, ..read })
@@ -153,6 +153,7 @@ impl Partition {
         request: ReadRequest,
         rate: Rate,
         throttled_bytes: usize,
+        now: Millis,
     ) -> Result<PartitionRead, PartitionError> {
         if let Some(pause) = self.host.throttles.leader.pause(rate) {
             let open = self.open_mut(state)?;
@@ -161,7 +162,7 @@ impl Partition {
             return Ok(PartitionRead { throttled, ..PartitionRead::empty(offsets, None) });
         }
         let max_bytes = request.max_bytes.min(rate.response_bytes_max().saturating_sub(throttled_bytes));
-        let read = self.read_open(state, ReadRequest { max_bytes, ..request })?;
+        let read = self.read_open(state, ReadRequest { max_bytes, ..request }, now)?;
         Ok(PartitionRead { throttled: Some(Throttled::Limited(rate)), ..read })
     }
 

@@ -291,6 +291,7 @@ impl Log {
         if segment.size == 0 {
             segment.created = now;
         }
+        self.trusted.note_written(self.log_end_offset, now);
         let mut next = self.log_end_offset;
         for header in headers {
             self.gaps.note_batch(next, header);

@@ -144,6 +144,7 @@ impl Log {
             side_files_are_hints: false,
             may_pad: true,
             held: None,
+            trusted: super::TrustedOffsets::default(),
             is_checkpointed: true,
             tiered,
         };

@@ -5,7 +5,7 @@ mod flush;
 
 use std::fmt;
 use std::io;
-use std::ops::{Deref, DerefMut, Range};
+use std::ops::{Deref, DerefMut};
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU32, AtomicU64, Ordering};
 use std::sync::{Arc, Weak};
@@ -24,7 +24,7 @@ use crate::fs::{File, serving};
 use crate::location::parse_file_name;
 use crate::log::retention::SEGMENTS_PER_STEP;
 use crate::log::{Log, PendingDeletion};
-use crate::offset_ranges::OffsetRanges;
+use crate::verifying::Verifying;
 
 /// Number of reads in a row from one old offset that make it suspect.
 const REREADS_SUSPECT: u32 = 3;
@@ -39,7 +39,7 @@ const REREADS_SUSPECT: u32 = 3;
 /// | `structure` | the sealed segments against removal, truncation and replacement; and the checkpoint entries that must match them | syncs |
 /// | `log` | all state of the [`Log`] | no sync or cold read on the request path; flushes sync without it |
 /// | `at_rest` | itself, `is_active`, and the entry in `active_logs` | an update of those |
-/// | `listener`, `checkpointed`, `unflushed`, `verified` | only their own values | an access |
+/// | `listener`, `checkpointed`, `unflushed`, `verifying` | only their own values | an access |
 pub struct ManagedLog {
     partition: TopicPartition,
     topic_id: Uuid,
@@ -66,10 +66,7 @@ pub struct ManagedLog {
     pub(crate) rewriting: Mutex<()>,
     /// The offset of the last read of old records, and how often in a row it was read.
     last_old_read: (AtomicI64, AtomicU32),
-    /// The records below this offset were written by an earlier process, so anything may have happened to their files.
-    inherited_end: Offset,
-    /// Those of them that a read has verified.
-    verified: Mutex<OffsetRanges>,
+    pub(crate) verifying: Verifying,
     /// The modification time of the log's directory when it last had all segments.
     listed_at: AtomicI64,
     /// See [`Self::is_condemned`].
@@ -157,8 +154,7 @@ impl ManagedLog {
             partition: log.partition().clone(),
             topic_id: log.topic_id(),
             checkpointed_start: AtomicI64::new(log.earliest_offset().0),
-            inherited_end: log.log_end_offset(),
-            verified: Mutex::default(),
+            verifying: Verifying::default(),
             listed_at: AtomicI64::new(-1),
             is_condemned: AtomicBool::new(false),
             dir,
@@ -248,19 +244,6 @@ impl ManagedLog {
     /// Returns whether the log may keep files open until they are synced. Does not wait.
     pub(super) fn may_hold_files(&self) -> bool {
         self.log.try_lock().is_none_or(|log| log.as_ref().is_some_and(Log::holds_files))
-    }
-
-    /// Returns whether a read of these offsets must be verified, because they are older than this process and no read has done so.
-    #[must_use]
-    pub fn is_unverified(&self, offsets: &Range<Offset>) -> bool {
-        offsets.start < self.inherited_end
-            && !self.verified.lock().covers(&(offsets.start..offsets.end.min(self.inherited_end)))
-    }
-
-    pub(crate) fn mark_verified(&self, offsets: Range<Offset>) {
-        if offsets.start < self.inherited_end {
-            self.verified.lock().insert_or_evict(offsets);
-        }
     }
 
     /// Returns whether the log is to be discarded and copied again, as soon as its replica cannot be elected. See [`super::LogManager::condemn`].

@@ -13,8 +13,8 @@ use timebase::Monotonic;
 
 use super::*;
 use crate::fs::{Fs, Open};
-use crate::log::LogConfig;
 use crate::log::tests::batches::BatchOf;
+use crate::log::{LogConfig, TRUST_MS};
 use crate::log_manager::{LogManagerOptions, Random};
 use crate::sim_fs::SimFs;
 
@@ -361,4 +361,29 @@ fn a_lost_first_segment_is_repaired_although_the_log_starts_within_a_batch() {
     let segment = replica.log.lock().unwrap().damage()[0].segment;
     repair(&replica.log, segment, &mut intact_copy, &Fixed).unwrap();
     assert_eq!(replica.read(3).unwrap(), intact);
+}
+
+#[test]
+fn a_reader_verifies_only_the_batches_that_no_other_has() {
+    let replica = Replica::new();
+    let later = Millis(NOW.0 + TRUST_MS.cast_signed());
+    let locate = |from, to| {
+        let read = replica.log.lock().unwrap().read(Offset(from), Offset(to), usize::MAX, true).unwrap();
+        read.slice.zip(read.extent).unwrap()
+    };
+    let verify = |(slice, extent): &(_, _)| check_untrusted(&replica.log, slice, extent, later);
+    let is_trusted = |(_, extent): &(_, _)| replica.log.lock().unwrap().is_trusted(extent, later);
+    let [first, same, overlapping, last] = [locate(0, 6), locate(0, 6), locate(2, 10), locate(8, 12)];
+    assert!(!is_trusted(&first));
+    verify(&first).unwrap();
+    // Shows whether anyone reads the records of offsets 2 and 3 again.
+    replica.flip(1, batch_len() - 3, 1);
+    verify(&same).unwrap();
+    assert!(!is_trusted(&overlapping));
+    verify(&overlapping).unwrap();
+    assert!(is_trusted(&overlapping));
+
+    replica.flip(5, batch_len() - 3, 1);
+    assert!(matches!(verify(&last), Err(StorageError::Corrupt { .. })));
+    assert!(!is_trusted(&first), "damage ends all trust");
 }

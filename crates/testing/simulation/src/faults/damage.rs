@@ -107,6 +107,7 @@ fn damage_batch(world: &World, node: &Node) -> Option<()> {
     let path = log_dir.join(name);
     let (start, len) = any_batch(&disk, &path, *committed.min(flushed.get(id)?))?;
     claim(world, node, Some(id.to_string()))?;
+    alarms::note_flip(node.machine, id.to_string());
     // Compaction can leave a batch without records.
     let hits_length = one_in(3) || len == BATCH_HEADER_LEN;
     let at = start + if hits_length { LENGTH_AT } else { rand::random_range(BATCH_HEADER_LEN..len) };
