@@ -39,8 +39,8 @@ class Doctor:
         return findings
 
     def carry_out(self, findings: list[Finding]) -> None:
-        """Takes one step. Starting stopped nodes comes first, and a restart that only clears warnings comes last."""
-        urgent = [finding for finding in findings if "A restart clears this finding" not in finding.remedy]
+        """Takes one step. Starting stopped nodes comes first, and a restart, which saves the wait for findings that expire, comes last."""
+        urgent = [finding for finding in findings if "This finding clears after" not in finding.remedy]
         if stopped := [node for node in self.cluster.nodes if not self.cluster.is_running(node)]:
             if any(finding.remedy.startswith("Start the") for finding in urgent):
                 self.cluster.start(*stopped)

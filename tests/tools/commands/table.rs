@@ -315,3 +315,22 @@ fn a_table_needs_the_permissions_of_its_topic() {
     lake.says(&eve("table enable t"));
     assert_eq!(load(as_eve), "200");
 }
+
+#[test]
+fn the_catalog_waits_for_a_busy_port_and_the_doctor_says_so() {
+    let holder = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let address = holder.local_addr().unwrap();
+    let (_broker, lake) = start(&[&format!("ottla.table.listener={address}")]);
+    lake.says("topic create orders -n 1");
+    lake.says("table enable orders value=string");
+    let finding =
+        format!("failed to open its catalog listener: ottla.table.listener: cannot listen on {address}");
+    let is_reported = || lake.tool("doctor -o json").run().stdout.contains(&finding);
+    until("the doctor reports the port", is_reported);
+    drop(holder);
+    until("the catalog has its URL", || {
+        lake.tool("table connect -o json").run().stdout.contains(&format!("http://{address}"))
+    });
+    assert!(!is_reported());
+    std::net::TcpStream::connect(address).unwrap();
+}

@@ -1,11 +1,13 @@
 //! Reloads certificates and revocation lists while the node runs.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use config::{Config, TlsConfig};
 use network::file_work;
 use network::tls::{ServerTls, Tls};
 use node::clock;
+use node::failures::Failures;
 use node::peers::anonymous_tls;
 use supervisor::Task;
 use tokio::time::Instant;
@@ -20,7 +22,7 @@ const WARNING_INTERVAL: Duration = Duration::from_hours(24);
 
 impl Authenticator {
     /// Reloads changed certificates for as long as it is polled.
-    pub async fn reload_certificates(self) {
+    pub async fn reload_certificates(self, failures: Arc<Failures>) {
         let mut last_expiry_warning: Option<Instant> = None;
         loop {
             if last_expiry_warning.is_none_or(|at| at.elapsed() >= WARNING_INTERVAL) {
@@ -32,8 +34,12 @@ impl Authenticator {
                     .for_each(|tls| warn_of_expiry(tls, clock::now().0 / 1000));
             }
             let authenticator = self.clone();
+            let failures = Arc::clone(&failures);
             drop(
-                file_work::begin(Task::restarted("certificate-reload"), move || authenticator.renew()).await,
+                file_work::begin(Task::restarted("certificate-reload"), move || {
+                    authenticator.renew(&failures);
+                })
+                .await,
             );
             tokio::select! {
                 () = tokio::time::sleep(CHECK_INTERVAL) => {}
@@ -46,35 +52,45 @@ impl Authenticator {
     /// preventing.
     pub async fn reload_before_join(self) {
         tokio::time::sleep(CHECK_INTERVAL).await;
-        self.reload_certificates().await;
+        self.reload_certificates(Arc::default()).await;
     }
 
-    fn renew(&self) {
+    fn renew(&self, failures: &Failures) {
         let (config, all) = (self.live.listeners_config(), self.live.listener_tls.lock().clone());
         for tls in &all {
-            if renew(tls, &config, TlsConfig::of_server) {
+            if renew(tls, &config, TlsConfig::of_server, failures) {
                 self.check_advertised_host(tls);
             }
         }
         for tls in self.live.peers.tls() {
-            renew(tls, &config, TlsConfig::of_client);
+            renew(tls, &config, TlsConfig::of_client, failures);
         }
         if let Some(Some(tls)) = self.live.console_tls.get() {
-            renew(tls, &config, anonymous_tls);
+            renew(tls, &config, anonymous_tls, failures);
         }
     }
 }
 
 /// Reloads one TLS configuration, and returns whether new certificates are now in use.
-fn renew<T, P>(tls: &Tls<T>, config: &Config, settings: fn(&Config, &str) -> Result<TlsConfig, P>) -> bool {
+fn renew<T, P>(
+    tls: &Tls<T>,
+    config: &Config,
+    settings: fn(&Config, &str) -> Result<TlsConfig, P>,
+    failures: &Failures,
+) -> bool {
     let listener = &*tls.config().listener;
     // Invalid settings are rejected when they are made, but some may remain from another release.
     let Ok(wanted) = settings(config, listener) else { return false };
     let renewed = tls.renew(wanted, clock::now().0 / 1000);
+    let work = format!("reload the TLS certificates of listener {listener}");
     match &renewed {
         Ok(false) => {}
-        Ok(true) => tracing::info!(listener, "reloaded TLS certificates"),
+        Ok(true) => {
+            failures.clear(&work);
+            tracing::info!(listener, "reloaded TLS certificates");
+        }
         Err(error) => {
+            failures.failed(&work, error);
             tracing::error!(listener, %error, "failed to reload TLS certificates; keeping the previous ones");
         }
     }

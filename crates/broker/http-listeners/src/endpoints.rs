@@ -27,17 +27,16 @@ use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
-use crate::bind::{BoundListener, HttpBindError, listen, open};
+use crate::bind::{BoundListener, HttpAddress, HttpBindError, HttpSocket, listen};
 use browsers::BrowserGuard;
 
-/// The bound listeners, before they serve requests.
+/// The sockets of the listeners that open at startup, by their names, before they serve requests.
 #[derive(Debug, Default)]
-pub struct EndpointListeners(Vec<EndpointListener>);
+pub struct EndpointListeners(BTreeMap<&'static str, HttpSocket>);
 
 #[derive(Debug)]
 struct EndpointListener {
     settings: HttpEndpoint,
-    socket: TcpListener,
     /// The configured host.
     host: String,
     address: SocketAddr,
@@ -57,7 +56,7 @@ struct Shared {
 }
 
 impl EndpointListeners {
-    /// Binds the listeners of a broker, except those that are disabled or whose default address is in use.
+    /// Binds the listeners of a broker, except those that are disabled or open on demand.
     ///
     /// # Errors
     /// An explicitly configured address cannot be bound.
@@ -65,28 +64,22 @@ impl EndpointListeners {
         let mut opened = Self::default();
         for settings in HttpEndpoint::ALL.into_iter().filter(|it| config.has_role(BROKER) && !it.is_on_demand)
         {
-            let (Some((host, port)), Some(security)) =
-                (settings.address(config), settings.security_listener(config))
-            else {
-                continue;
-            };
-            let bound =
-                listen(config, settings.address_key, settings.name, Some((host.clone(), port))).await?;
-            opened.0.extend(bound.map(|(socket, address)| EndpointListener {
-                settings,
-                socket,
-                host,
-                address,
-                security,
-            }));
+            let address = settings.address(config).filter(|_| settings.security_listener(config).is_some());
+            let socket = listen(config, settings.address_key, settings.name, address).await?;
+            opened.0.extend(socket.map(|socket| (settings.name, socket)));
         }
         Ok(opened)
     }
 
     /// Returns the URL of every endpoint that opens at startup by its name, or `None` for one that is not served.
     pub fn urls(&self, config: &Config, kafka: &[BoundListener]) -> BTreeMap<&'static str, Option<String>> {
-        let url = |name| self.0.iter().find(|it| it.settings.name == name).map(|it| it.url(config, kafka));
-        HttpEndpoint::ALL.iter().filter(|it| !it.is_on_demand).map(|it| (it.name, url(it.name))).collect()
+        let url = |settings: HttpEndpoint| {
+            let address = self.0.get(settings.name)?.address()?;
+            let (host, _) = settings.address(config)?;
+            let security = settings.security_listener(config)?;
+            Some(EndpointListener { settings, host, address, security }.url(config, kafka))
+        };
+        HttpEndpoint::ALL.into_iter().filter(|it| !it.is_on_demand).map(|it| (it.name, url(it))).collect()
     }
 
     /// Starts accepting connections. `security` has the setup of each Kafka listener by its name.
@@ -103,11 +96,11 @@ impl EndpointListeners {
             let Some(endpoint) = endpoints.find(|endpoint| endpoint.spec().name == settings.name) else {
                 continue;
             };
-            let bound = self.0.extract_if(.., |it| it.settings.name == settings.name).next();
+            let bound = self.0.remove(settings.name);
             let address = settings.address(&node.config).filter(|_| bound.is_some() || settings.is_on_demand);
             let listener = settings.security_listener(&node.config);
             let setup = listener.as_ref().and_then(|listener| security.get(&*listener.name));
-            let (Some(address), Some(setup), Some(listener)) = (address, setup, listener) else {
+            let (Some((host, port)), Some(setup), Some(listener)) = (address, setup, listener) else {
                 endpoint.opened(Err(format!("{} is none", settings.address_key)));
                 continue;
             };
@@ -115,75 +108,70 @@ impl EndpointListeners {
             let (node, kafka, connections) = (Arc::clone(node), kafka.to_vec(), connections.clone());
             let shutdown = node.shutdown.clone();
             let serve = async move {
-                let bound = match bound {
-                    Some(bound) => bound,
-                    None => {
-                        endpoint.demanded().await;
-                        let opened =
-                            EndpointListener::open_late(&node.config, settings, address, listener).await;
-                        let url = opened
-                            .as_ref()
-                            .map(|it| it.url(&node.config, &kafka))
-                            .map_err(ToString::to_string);
-                        match &url {
-                            Ok(url) => tracing::info!(url, "serving the {}", settings.name),
-                            Err(error) => tracing::warn!(error, "failed to serve the {}", settings.name),
-                        }
-                        endpoint.opened(url);
-                        let Ok(opened) = opened else { return };
-                        opened
-                    }
+                let wanted = HttpAddress { key: settings.address_key, served: settings.name, host, port };
+                let (socket, address) = match bound {
+                    Some(socket) => socket.bound(&node.failures).await,
+                    None => bind_on_demand(&node, &*endpoint, &wanted).await,
                 };
-                bound.accept(&node, endpoint, authenticator, &kafka, connections).await;
+                let bound = EndpointListener { settings, host: wanted.host, address, security: listener };
+                if settings.is_on_demand {
+                    let url = bound.url(&node.config, &kafka);
+                    tracing::info!(url, "serving the {}", settings.name);
+                    endpoint.opened(Ok(url));
+                }
+                let shared = bound.shared(&node, endpoint, authenticator, &kafka);
+                accept(&node, socket, shared, connections).await;
             };
             Task::critical("http-listener").spawn(shutdown.run_until_cancelled_owned(Box::pin(serve)));
         }
     }
 }
 
-impl EndpointListener {
-    /// Binds a listener that opens on demand. Clients ask the broker for its URL, so any port can replace a default that is in use.
-    async fn open_late(
-        config: &Config,
-        settings: HttpEndpoint,
-        (host, port): (String, u16),
-        security: Listener,
-    ) -> Result<Self, HttpBindError> {
-        let mut opened = open(&host, port).await;
-        if opened.is_err() && matches!(config.origin(settings.address_key), Origin::Default | Origin::Place) {
-            opened = open(&host, 0).await;
+/// Binds a listener once it is needed. Clients ask the broker for its URL, so any port can replace a default that is in use.
+async fn bind_on_demand(
+    node: &Node,
+    endpoint: &dyn Endpoint,
+    wanted: &HttpAddress,
+) -> (TcpListener, SocketAddr) {
+    endpoint.demanded().await;
+    let mut wanted = wanted.clone();
+    if matches!(node.config.origin(wanted.key), Origin::Default | Origin::Place) {
+        match wanted.bind().await {
+            Ok(bound) => return bound,
+            Err(_) => wanted.port = 0,
         }
-        let failed =
-            |source| HttpBindError { key: settings.address_key, address: host_and_port(&host, port), source };
-        let (socket, address) = opened.map_err(failed)?;
-        Ok(Self { settings, socket, host, address, security })
     }
+    wanted.bind_when_free(&node.failures, |error| endpoint.opened(Err(error.to_string()))).await
+}
 
-    async fn accept(
+async fn accept(node: &Node, socket: TcpListener, shared: Arc<Shared>, connections: TaskTracker) {
+    let gate = node.connections.gate(&shared.name, Share::Common);
+    let serve = move |socket, peer, slot| {
+        let served = connection::serve(Arc::clone(&shared), socket, peer, slot);
+        Task::isolated("http-connection").spawn(connections.track_future(served));
+    };
+    accept_loop(socket, gate, serve).await;
+}
+
+impl EndpointListener {
+    fn shared(
         self,
         node: &Node,
         endpoint: Arc<dyn Endpoint>,
         authenticator: HttpAuthenticator,
         kafka: &[BoundListener],
-        connections: TaskTracker,
-    ) {
-        let Self { settings, socket, host, address, .. } = self;
+    ) -> Arc<Shared> {
+        let Self { settings, host, address, .. } = self;
         let mut hosts = node.config.get_list(settings.hosts_key);
         hosts.extend(kafka.iter().map(|bound| bound.host.to_string()).chain([host]));
-        let shared = Arc::new(Shared {
+        Arc::new(Shared {
             settings,
             name: settings.name.into(),
             endpoint,
             authenticator,
             browsers: BrowserGuard::new(hosts, address.ip().is_loopback()),
             shutdown: node.shutdown.clone(),
-        });
-        let gate = node.connections.gate(&shared.name, Share::Common);
-        let serve = move |socket, peer, slot| {
-            let served = connection::serve(Arc::clone(&shared), socket, peer, slot);
-            Task::isolated("http-connection").spawn(connections.track_future(served));
-        };
-        accept_loop(socket, gate, serve).await;
+        })
     }
 
     fn url(&self, config: &Config, kafka: &[BoundListener]) -> String {
@@ -205,7 +193,7 @@ mod tests {
     use super::*;
 
     /// Returns the URL of a registry on `host`, beside a Kafka listener that is advertised as `kafka`.
-    async fn url(protocol: &str, host: &str, client_auth: &str) -> String {
+    fn url(protocol: &str, host: &str, client_auth: &str) -> String {
         let config = Config::from_pairs(&[
             ("listeners", &format!("{protocol}://:9092")),
             ("ssl.keystore.location", "node.pem"),
@@ -215,7 +203,6 @@ mod tests {
         let (config, address) = (config.unwrap(), SocketAddr::new(host.parse().unwrap(), 8081));
         let listener = EndpointListener {
             settings: HttpEndpoint::REGISTRY,
-            socket: TcpListener::bind("127.0.0.1:0").await.unwrap(),
             host: host.to_owned(),
             address,
             security: config.broker_listeners().remove(0),
@@ -226,12 +213,12 @@ mod tests {
         )
     }
 
-    #[tokio::test]
-    async fn the_announced_url_is_one_that_clients_can_use() {
-        assert_eq!(url("PLAINTEXT", "::1", "none").await, "http://[::1]:8081");
-        assert_eq!(url("PLAINTEXT", "0.0.0.0", "none").await, "http://kafka:8081");
-        assert_eq!(url("SSL", "127.0.0.1", "none").await, "http://127.0.0.1:8081");
-        assert_eq!(url("SSL", "127.0.0.1", "required").await, "https://127.0.0.1:8081");
-        assert_eq!(url("SSL", "192.0.2.1", "none").await, "https://kafka:8081");
+    #[test]
+    fn the_announced_url_is_one_that_clients_can_use() {
+        assert_eq!(url("PLAINTEXT", "::1", "none"), "http://[::1]:8081");
+        assert_eq!(url("PLAINTEXT", "0.0.0.0", "none"), "http://kafka:8081");
+        assert_eq!(url("SSL", "127.0.0.1", "none"), "http://127.0.0.1:8081");
+        assert_eq!(url("SSL", "127.0.0.1", "required"), "https://127.0.0.1:8081");
+        assert_eq!(url("SSL", "192.0.2.1", "none"), "https://kafka:8081");
     }
 }

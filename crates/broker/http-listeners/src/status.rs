@@ -17,9 +17,10 @@ use monitoring::{Monitoring, Scraper};
 use node::Node;
 use storage::fs::serving::run_blocking;
 use supervisor::Task;
+use tokio::net::TcpListener;
 
 use crate::accept::{self, Service};
-use crate::bind::{HttpBindError, listen};
+use crate::bind::{HttpAddress, HttpBindError, HttpSocket, listen};
 pub use access::Access;
 use access::Encrypted;
 use restarts::RestartChecks;
@@ -28,7 +29,8 @@ use scrape_memory::ScrapeMemory;
 /// The running HTTP listener.
 #[derive(Debug)]
 pub struct HttpServer {
-    address: SocketAddr,
+    /// The bound address, or the default one if that was unavailable at startup.
+    address: Result<SocketAddr, HttpAddress>,
     state: Arc<HttpState>,
 }
 
@@ -56,31 +58,31 @@ impl HttpState {
 }
 
 impl HttpServer {
-    /// Binds the listener and starts serving. Returns `None` if it is disabled or the default address is in
-    /// use.
+    /// Binds the listener and starts serving. Returns `None` if it is disabled or another node has the default address.
     ///
     /// # Errors
     /// An explicitly configured address cannot be bound.
     pub async fn start(config: &Config, access: Access) -> Result<Option<Self>, HttpBindError> {
         let key = keys::OTTLA_METRICS_LISTENER;
-        let Some((socket, address)) = listen(config, key, "metrics", config.metrics_listener()).await? else {
+        let Some(socket) = listen(config, key, "metrics", config.metrics_listener()).await? else {
             return Ok(None);
         };
         let state = Arc::new(HttpState { access, node_id: config.node_id(), ..HttpState::default() });
-        let (plain, shared) = (routes::router(Arc::clone(&state)), Arc::clone(&state));
-        let encrypted = plain.clone().layer(Extension(Encrypted));
-        Task::critical("metrics-listener").spawn(accept::accept_loop(socket, move |_| Service {
-            plain: plain.clone(),
-            encrypted: shared.access.tls().map(|tls| (tls, encrypted.clone())),
-        }));
+        let address = match socket {
+            HttpSocket::Bound(socket, address) => {
+                Task::critical("metrics-listener").spawn(serve(socket, Arc::clone(&state)));
+                Ok(address)
+            }
+            HttpSocket::Unbound(wanted) => Err(wanted),
+        };
         Ok(Some(Self { address, state }))
     }
 
-    /// Returns the URL to scrape.
+    /// Returns the URL to scrape, if the listener was bound at startup.
     #[must_use]
-    pub fn metrics_url(&self) -> String {
+    pub fn metrics_url(&self) -> Option<String> {
         let scheme = if self.state.access.requires_tls() { "https" } else { "http" };
-        format!("{scheme}://{}/metrics", self.address)
+        Some(format!("{scheme}://{}/metrics", self.address.as_ref().ok()?))
     }
 
     /// Attaches the started broker, whose metrics and health are reported from now on.
@@ -89,7 +91,25 @@ impl HttpServer {
         self.state.scrape_memory.get_or_init(|| ScrapeMemory::new(monitoring.node.connections.budget()));
         let is_first = self.state.monitoring.set(Arc::clone(monitoring)).is_ok();
         assert!(is_first, "one broker for one listener");
+        if let Err(wanted) = self.address.clone() {
+            let failures = Arc::clone(&monitoring.node.failures);
+            let state = Arc::clone(&self.state);
+            Task::critical("metrics-listener").spawn(async move {
+                let (socket, _) = HttpSocket::Unbound(wanted).bound(&failures).await;
+                serve(socket, state).await;
+            });
+        }
     }
+}
+
+async fn serve(socket: TcpListener, state: Arc<HttpState>) {
+    let plain = routes::router(Arc::clone(&state));
+    let encrypted = plain.clone().layer(Extension(Encrypted));
+    let service = move |_| Service {
+        plain: plain.clone(),
+        encrypted: state.access.tls().map(|tls| (tls, encrypted.clone())),
+    };
+    accept::accept_loop(socket, service).await;
 }
 
 /// Loads the TLS and authentication settings of the metrics listener.

@@ -2,6 +2,7 @@
 
 mod cleaner_metrics;
 mod cleanup_audit;
+mod damage_history;
 mod handlers;
 mod log_cleaner;
 mod log_dirs;
@@ -22,6 +23,7 @@ use node::context::ServiceContext;
 use node::service::ServiceRegistry;
 use parking_lot::Mutex;
 
+use damage_history::DamageHistory;
 use log_cleaner::LogCleaning;
 use log_dirs::{LogDirMonitor, LogDirWatch};
 use replica_mover::ReplicaMover;
@@ -36,6 +38,7 @@ pub struct LogMaintenance {
     log_cleaning: Arc<LogCleaning>,
     mover: Arc<ReplicaMover>,
     scrubbing: Arc<Scrubbing>,
+    damage_history: Mutex<DamageHistory>,
     strays: Arc<Strays>,
     log_dirs: LogDirMonitor,
     log_dir_watch: Mutex<LogDirWatch>,

@@ -42,6 +42,7 @@ impl LogMaintenance {
             log_cleaning: LogCleaning::new(config, live, replicas, log_manager, shutdown.clone()),
             mover: Arc::new(ReplicaMover::new(node, Arc::clone(&placements))),
             scrubbing: Scrubbing::new(node),
+            damage_history: Mutex::default(),
             strays: Arc::new(Strays::new(node)),
             log_dirs: LogDirMonitor {
                 node: Arc::clone(node),
@@ -58,6 +59,7 @@ impl LogMaintenance {
     async fn maintain(&self, tick: Tick) {
         let node = &self.node;
         node.replicas.flush_unrequested();
+        self.damage_history.lock().update(&node.log_manager, clock::monotonic());
         if node.log_manager.refuses_records() {
             let log_manager = Arc::clone(&node.log_manager);
             // The callee logs the outcome.

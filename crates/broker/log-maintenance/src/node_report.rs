@@ -13,6 +13,7 @@ impl LogMaintenance {
         let mut findings = self.log_dir_findings();
         findings.extend(self.scrubbing.findings());
         findings.extend(self.node.duties.findings(self.node.node_id, clock::now()));
+        findings.extend(self.node.failures.findings(self.node.node_id, clock::monotonic()));
         findings.extend(self.strays.finding());
         findings.extend(self.missing_records_finding());
         findings.extend(self.controller_findings());
@@ -29,8 +30,7 @@ impl LogMaintenance {
                 findings
                     .push(checks::DISK_FULL.finding(self.subject(), format!("{name} is full or read-only")));
             }
-            let damage = dir.found_damage();
-            if damage.count > 0 {
+            if let Some(damage) = self.damage_history.lock().recent_damage(dir, clock::monotonic()) {
                 let message = format!(
                     "{name} has had damaged files ({}), most recently: {}",
                     damage.count, damage.latest

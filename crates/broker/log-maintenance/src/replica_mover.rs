@@ -1,8 +1,8 @@
 //! Moves replicas between this broker's log directories. A few are copied at a time in the background,
 //! limited by `replica.alter.log.dirs.io.max.bytes.per.second`. A move interrupted by a shutdown resumes at
-//! the next start.
+//! the next start. One that fails is reported, and retried unless its copy is of no further use or fills the disk.
 
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -13,10 +13,12 @@ use model::{ErrorCode, TopicPartition};
 use network::file_work;
 use node::{Node, clock};
 use replication::{Partition, PartitionError};
+use storage::StorageError;
 use storage::fs::BackgroundWriter;
 use storage::log_manager::{FutureLog, LogDir, LogManagerError};
 use supervisor::Task;
 use tokio::sync::Notify;
+use tokio::time::Instant;
 
 use crate::placements::Placements;
 use crate::throttle::Throttle;
@@ -27,7 +29,9 @@ const CHUNK_BYTES: usize = 1 << 20;
 const SMALL_BYTES: u64 = 64 << 10;
 /// Most bytes that are copied between flushes.
 const UNFLUSHED_BYTES_MAX: u64 = 64 << 20;
-const RETRY_INTERVAL: Duration = Duration::from_millis(250);
+/// Delay before a failed move continues. Other moves run meanwhile.
+const RETRY_INTERVAL: Duration = Duration::from_secs(1);
+const CANCELLED_REMEDY: &str = "The move is cancelled. Remove the cause, and start the move again.";
 
 /// State shared by all of a broker's moves.
 #[derive(Debug)]
@@ -61,6 +65,7 @@ impl ReplicaMover {
             Err(PartitionError::Deleted) => return Err(ErrorCode::UnknownTopicOrPartition),
             Err(_) => return Err(ErrorCode::KafkaStorageError),
         }
+        self.node.failures.clear(&work_of(id));
         match self.node.log_manager.begin_move(id, to) {
             Ok(true) => {
                 tracing::info!(partition = %id, log_dir = %to.path().display(), "moving a replica to another log directory");
@@ -87,8 +92,21 @@ impl ReplicaMover {
         let threads = configured.and_then(|threads| usize::try_from(threads).ok());
         let threads = threads.unwrap_or(self.node.log_manager.dirs().len()).max(1);
         let (mut running, mut busy) = (FuturesUnordered::new(), HashSet::new());
+        // When each move last ended. Those that have waited longest go first, so that failing ones cannot take every turn.
+        let mut ended_at: HashMap<TopicPartition, Instant> = HashMap::new();
         loop {
-            for id in self.node.log_manager.moving() {
+            let mut moving: Vec<_> = self
+                .node
+                .log_manager
+                .moving()
+                .into_iter()
+                .map(|id| (ended_at.get(&id).copied(), id))
+                .collect();
+            moving.sort_by_key(|(at, _)| *at);
+            ended_at = moving.iter().filter_map(|(at, id)| Some((id.clone(), (*at)?))).collect();
+            for (_, id) in
+                moving.into_iter().filter(|(at, _)| at.is_none_or(|at| at.elapsed() >= RETRY_INTERVAL))
+            {
                 if busy.len() < threads && busy.insert(id.clone()) {
                     let this = Arc::clone(&self);
                     let work = move || {
@@ -104,8 +122,10 @@ impl ReplicaMover {
                     // A move that panicked is not retried.
                     if let Ok(id) = ended {
                         busy.remove(&id);
+                        ended_at.insert(id, Instant::now());
                     }
                 }
+                () = tokio::time::sleep(RETRY_INTERVAL), if !ended_at.is_empty() => {}
                 () = self.node.shutdown.cancelled() => return,
             }
         }
@@ -118,26 +138,34 @@ impl ReplicaMover {
         {
             let error = match self.copy_and_finish(id, &future) {
                 Ok(true) => {
+                    self.node.failures.clear(&work_of(id));
                     tracing::info!(partition = %id, "moved a replica to another log directory");
                     self.node.log_manager.remove_deleted();
                     return;
                 }
                 Ok(false) => continue,
-                Err(_) if !self.node.log_manager.is_moving(&future) => continue,
-                // The disk may respond again, and an undeleted topic's files may be found.
-                Err(
-                    PartitionError::Hung
-                    | PartitionError::LogManager(
-                        LogManagerError::Hung { .. } | LogManagerError::Unreadable { .. },
-                    ),
-                ) => {
-                    std::thread::sleep(RETRY_INTERVAL);
+                // The switch to the copy has failed, which ends the move.
+                Err(PartitionError::LogManager(error))
+                    if error.is_transient() && !self.node.log_manager.is_moving(&future) =>
+                {
+                    tracing::warn!(partition = %id, %error, "failed to move a replica to another log directory");
+                    self.node.failures.abandoned(&work_of(id), &error, CANCELLED_REMEDY);
                     continue;
                 }
+                Err(_) if !self.node.log_manager.is_moving(&future) => continue,
                 Err(error) => error,
             };
-            if !matches!(error, PartitionError::Deleted) {
+            if is_worth_retrying(&error) {
+                if self.node.failures.failed(&work_of(id), &error) {
+                    tracing::warn!(partition = %id, %error, "failed to move a replica to another log directory; will retry");
+                }
+                return;
+            }
+            if matches!(error, PartitionError::Deleted | PartitionError::NotReplica(_)) {
+                self.node.failures.clear(&work_of(id));
+            } else {
                 tracing::error!(partition = %id, %error, "failed to move a replica to another log directory");
+                self.node.failures.abandoned(&work_of(id), &error, CANCELLED_REMEDY);
             }
             if matches!(error, PartitionError::Offline) {
                 // Keep the partial copy: it may be all that is left of the log.
@@ -154,11 +182,15 @@ impl ReplicaMover {
         let goes_on = || !self.node.shutdown.is_cancelled() && self.node.log_manager.is_moving(future);
         let mut writer = BackgroundWriter::new(future.dir().device().backlog());
         let mut withdrawal = None;
+        let work = work_of(id);
         while goes_on() {
             let topic = self.node.replicas.topic(&id.topic);
             let partition = topic.and_then(|topic| topic.partition(id.partition));
             let partition = partition.ok_or(PartitionError::Deleted)?;
             let copied = partition.copy_some(CHUNK_BYTES, clock::now())?;
+            if copied.bytes > 0 {
+                self.node.failures.clear(&work);
+            }
             let is_near = copied.is_complete || copied.bytes < SMALL_BYTES;
             let unflushed_max = if is_near { 0 } else { UNFLUSHED_BYTES_MAX };
             writer.pace(copied.bytes, unflushed_max, || future.flush()).map_err(PartitionError::Storage)?;
@@ -185,5 +217,24 @@ impl ReplicaMover {
 
     fn move_bytes_per_second(&self) -> f64 {
         self.node.live.broker_number(keys::REPLICA_ALTER_LOG_DIRS_IO_MAX_BYTES_PER_SECOND) as f64
+    }
+}
+
+fn work_of(id: &TopicPartition) -> String {
+    format!("move {id} to another log directory")
+}
+
+/// Returns whether a move may continue with the same copy: the disk may respond again, an undeleted topic's files may be found,
+/// descriptors may be freed, and damage may be repaired. A copy that has filled its disk would keep other logs from being written.
+fn is_worth_retrying(error: &PartitionError) -> bool {
+    match error {
+        PartitionError::Storage(StorageError::Damaged { .. } | StorageError::Corrupt { .. }) => true,
+        PartitionError::Storage(error)
+        | PartitionError::LogManager(LogManagerError::Log { source: error, .. })
+            if error.is_full_disk() =>
+        {
+            false
+        }
+        error => error.is_transient(),
     }
 }

@@ -61,7 +61,11 @@ impl Retention {
             if self.node.log_manager.has_old_files() && removal.as_ref().is_none_or(JoinHandle::is_finished) {
                 let log_manager = Arc::clone(&self.node.log_manager);
                 let log_delay_ms = self.node.live.broker_number(keys::LOG_SEGMENT_DELETE_DELAY_MS);
-                let remove = move || log_manager.remove_old_files(clock::monotonic(), log_delay_ms);
+                let failures = Arc::clone(&self.node.failures);
+                let remove = move || {
+                    log_manager.remove_old_files(clock::monotonic(), log_delay_ms);
+                    failures.note("remove deleted files", log_manager.failed_removal());
+                };
                 removal = Some(file_work::begin(Task::restarted("log-files"), remove));
             }
         }

@@ -128,6 +128,9 @@ impl AuditLog {
             () = sleep(timeout) => Some("timed out".to_owned()),
             () = self.final_timeout() => Some("the node is stopping".to_owned()),
         };
+        if !entries.is_empty() {
+            self.node.failures.note("write to the topic in ottla.audit.topic", error.as_ref());
+        }
         (written, error)
     }
 

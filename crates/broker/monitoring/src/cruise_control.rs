@@ -43,7 +43,11 @@ pub(crate) async fn report(monitoring: Arc<Monitoring>) {
         let scrape =
             move || scraping.scrape(Dialect::CruiseControl, Some(&source), &runtime, now).into_text();
         if let Ok(text) = file_work::begin(Task::restarted("cruise-control"), scrape).await {
-            write(&writer, node.node_id, &reporter.records(&text, now.wall), now.wall.0).await;
+            let written = write(&writer, node.node_id, &reporter.records(&text, now.wall), now.wall.0).await;
+            if let Err(error) = &written {
+                tracing::warn!(topic = TOPIC, %error, "failed to write metrics for Cruise Control");
+            }
+            node.failures.note("write metrics for Cruise Control", written.err());
         }
         tokio::select! {
             () = tokio::time::sleep(interval) => {}
@@ -52,7 +56,7 @@ pub(crate) async fn report(monitoring: Arc<Monitoring>) {
     }
 }
 
-async fn write(writer: &TopicWriter, node_id: BrokerId, records: &[Record], time: i64) {
+async fn write(writer: &TopicWriter, node_id: BrokerId, records: &[Record], time: i64) -> Result<(), String> {
     let topic = |_: &MetadataImage| {
         let configs = [("cleanup.policy", "delete"), ("retention.ms", RETENTION_MS)];
         let configs = configs.map(|(name, value)| (name.to_owned(), Some(value.to_owned()))).to_vec();
@@ -71,9 +75,7 @@ async fn write(writer: &TopicWriter, node_id: BrokerId, records: &[Record], time
         {
             batch.push(time, Some(record.key.as_bytes()), Some(&record.value), &[]);
         }
-        if let Err(error) = writer.write(topic, index, &batch.build()).await {
-            tracing::warn!(topic = TOPIC, %error, "failed to write metrics for Cruise Control");
-            return;
-        }
+        writer.write(topic, index, &batch.build()).await.map_err(|error| error.to_string())?;
     }
+    Ok(())
 }

@@ -26,7 +26,7 @@ pub trait Endpoint: fmt::Debug + Send + Sync {
         Box::pin(async {})
     }
 
-    /// Receives the URL of such a listener, or the reason why it has not opened.
+    /// Receives the URL of such a listener, or the reason why it has not opened. After a failed attempt, it is called again.
     fn opened(&self, _url: Result<String, String>) {}
 }
 

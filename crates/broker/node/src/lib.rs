@@ -22,6 +22,7 @@ pub mod delegation_tokens;
 pub mod descriptors;
 pub mod duties;
 pub mod end_offsets;
+pub mod failures;
 pub mod feature_level;
 pub mod forwarding;
 pub mod http;

@@ -20,6 +20,7 @@ use crate::controller_channel::ControllerChannel;
 use crate::counters::NodeCounters;
 use crate::duties::Duties;
 use crate::end_offsets::EndOffsets;
+use crate::failures::Failures;
 use crate::live_configs::LiveConfigs;
 use crate::reader::PartitionReader;
 use crate::response_memory::ResponseMemory;
@@ -50,6 +51,7 @@ pub struct Node {
     pub response_memory: ResponseMemory,
     pub metrics: Arc<NodeCounters>,
     pub duties: Duties,
+    pub failures: Arc<Failures>,
 
     pub shutdown: CancellationToken,
     /// Records the panics of the node's tasks, and the fatal error that forces it to stop.

@@ -21,6 +21,7 @@ use supervisor::Task;
 
 use crate::clock;
 use crate::controller_channel::ControllerChannel;
+use crate::failures::Failures;
 use crate::node::Node;
 use internal_partition::InternalPartition;
 use placement::partition_of;
@@ -50,6 +51,7 @@ pub struct Shards<S: Shard> {
     pub node_id: BrokerId,
     pub replicas: Arc<ReplicaManager>,
     log_manager: Arc<LogManager>,
+    failures: Arc<Failures>,
     topic: StateTopic,
     partition_count: AtomicI32,
     new_shard: Box<dyn Fn(LeaderEpoch) -> S + Send + Sync>,
@@ -70,6 +72,7 @@ impl<S: Shard> Shards<S> {
             node_id: node.node_id,
             replicas: Arc::clone(&node.replicas),
             log_manager: Arc::clone(&node.log_manager),
+            failures: Arc::clone(&node.failures),
             topic,
             partition_count: AtomicI32::new(topic.partitions),
             new_shard: Box::new(new_shard),
@@ -106,9 +109,12 @@ impl<S: Shard> Shards<S> {
         }
     }
 
-    /// Retries shard loads that failed, for example on a full disk. Call this every [`RETRY_TICKS`].
+    /// Reports and retries shard loads that failed, for example on a full disk. Call this every [`RETRY_TICKS`].
     pub fn retry_loads(&self, image: &MetadataImage) {
-        if self.runtime.has_failed_loads() {
+        let has_failed = self.runtime.has_failed_loads();
+        let work = format!("load a coordinator from {}", self.topic.name);
+        self.failures.note(&work, has_failed.then_some("the broker's log names the partition and the cause"));
+        if has_failed {
             self.elect(image);
         }
     }

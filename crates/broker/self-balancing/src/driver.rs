@@ -125,7 +125,10 @@ impl Driver {
             return Duration::ZERO;
         }
         let started = Instant::now();
-        match self.round(service, settings, &inputs.lost).await {
+        let round = self.round(service, settings, &inputs.lost).await;
+        let error = round.as_ref().err().filter(|error| error.code != ErrorCode::NotController);
+        service.node.failures.note("move replicas between brokers", error);
+        match round {
             Ok(planning_time) => {
                 self.last_round = Some((inputs, started));
                 (planning_time * PAUSE_PER_PLANNING_TIME).min(PAUSE_MAX)

@@ -8,7 +8,7 @@
 mod access;
 mod host;
 
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -18,7 +18,7 @@ use config::listeners::host_and_port;
 use config::{BROKER, ClientAuth, Config, Listener, SaslConfig, TlsConfig, keys};
 use console::{AccessControl, Arrival, Console, Options, PeerAddress, SignOnOptions};
 use http_listeners::accept::{Service, accept_loop};
-use http_listeners::bind::{BoundListener, HttpBindError, listen};
+use http_listeners::bind::{BoundListener, HttpBindError, HttpSocket, listen};
 use network::peer::PeerSecurity;
 use network::tls::{ClientTls, ServerTls};
 use node::clock;
@@ -27,7 +27,6 @@ use node::peers::anonymous_tls;
 use security::Mechanism;
 use storage::fs::serving::run_blocking;
 use supervisor::Task;
-use tokio::net::TcpListener;
 
 use crate::broker::Broker;
 use access::BrokerAccess;
@@ -39,18 +38,17 @@ const REMOTE_REFUSAL: &str = "Ottla's console accepts only connections from insi
     Unless the broker requires SASL, anyone who can connect can then read and change the cluster.\n\
     KAFKA_OTTLA_CONSOLE_READ_ONLY=true prevents changes.\n";
 
-/// The bound listener, before it serves requests.
+/// The listener, before it serves requests.
 #[derive(Debug)]
 pub(crate) struct ConsoleListener {
-    socket: TcpListener,
-    address: SocketAddr,
+    socket: HttpSocket,
     /// Host name for the certificate, if the console serves TLS.
     certificate_host: Option<String>,
     refuses_remote: bool,
 }
 
 impl ConsoleListener {
-    /// Binds the listener. Returns `None` if it is disabled, the default address is in use, or this node is
+    /// Binds the listener. Returns `None` if it is disabled, another node has the default address, or this node is
     /// not a broker.
     ///
     /// # Errors
@@ -67,13 +65,14 @@ impl ConsoleListener {
             hosts.next().unwrap_or_default()
         });
         let refuses_remote = config.console_refuses_remote_browsers();
-        Ok(opened.map(|(socket, address)| Self { socket, address, certificate_host, refuses_remote }))
+        Ok(opened.map(|socket| Self { socket, certificate_host, refuses_remote }))
     }
 
-    /// Returns the URL to open in a browser.
+    /// Returns the URL to open in a browser, if the listener is bound.
     #[must_use]
-    pub(crate) fn url(&self) -> String {
-        let ip = self.address.ip();
+    pub(crate) fn url(&self) -> Option<String> {
+        let address = self.socket.address()?;
+        let ip = address.ip();
         let (scheme, host) = match &self.certificate_host {
             // No certificate covers `localhost`, and loopback traffic cannot be intercepted.
             _ if ip.is_loopback() || self.refuses_remote => ("http", "localhost".to_owned()),
@@ -82,24 +81,23 @@ impl ConsoleListener {
             None if ip.is_unspecified() => ("http", "localhost".to_owned()),
             None => ("http", ip.to_string()),
         };
-        format!("{scheme}://{}", host_and_port(&host, self.address.port()))
+        Some(format!("{scheme}://{}", host_and_port(&host, address.port())))
     }
 
     /// Starts serving requests.
     pub(crate) fn serve(self, broker: &Broker, bound_listeners: Vec<BoundListener>) {
         let live = Arc::clone(&broker.node.live);
         let access: Arc<dyn AccessControl> = Arc::new(BrokerAccess::new(&broker.node, &broker.tickets));
-        let Self { socket, address, refuses_remote, .. } = self;
+        let Self { socket, refuses_remote, .. } = self;
         let tls_listener = tls_listener(&live.config);
         let (node, console) = (Arc::clone(&broker.node), Arc::clone(&broker.console));
-        let service = move |peer: IpAddr| {
+        let service = move |peer: IpAddr, port: u16| {
             if refuses_remote && !is_localhost(peer) {
                 let plain = Router::new().fallback(async || (StatusCode::FORBIDDEN, REMOTE_REFUSAL));
                 return Service { plain, encrypted: None };
             }
             let console = console.get_or_init(|| {
-                let options =
-                    options(&live.listeners_config(), &bound_listeners, address.port(), Arc::clone(&access));
+                let options = options(&live.listeners_config(), &bound_listeners, port, Arc::clone(&access));
                 live.console_tls.get_or_init(|| options.security.tls.clone());
                 Console::new(options, Arc::new(BrokerHost::new(&node)))
             });
@@ -115,7 +113,11 @@ impl ConsoleListener {
                 encrypted: tls.map(|tls| (tls, router.layer(Extension(Arrival::Encrypted)))),
             }
         };
-        Task::critical("console-listener").spawn(accept_loop(socket, service));
+        let failures = Arc::clone(&broker.node.failures);
+        Task::critical("console-listener").spawn(async move {
+            let (socket, address) = socket.bound(&failures).await;
+            accept_loop(socket, move |peer| service(peer, address.port())).await;
+        });
     }
 }
 
@@ -261,6 +263,8 @@ fn reachable(address: IpAddr) -> IpAddr {
 
 #[cfg(test)]
 mod tests {
+    use std::net::SocketAddr;
+
     use super::*;
 
     #[derive(Debug)]

@@ -165,7 +165,9 @@ async fn serve(config: Config, control: &Handle, mode: Mode<'_>) -> Result<(), S
         console.serve(&broker, bound_listeners);
     }
     serving.get_or_init(|| Arc::clone(&broker));
-    broker.node.spawn_until_shutdown("certificate-reload", authenticator, Authenticator::reload_certificates);
+    let failures = Arc::clone(&broker.node.failures);
+    let reload = move |it: Authenticator| it.reload_certificates(Arc::clone(&failures));
+    broker.node.spawn_until_shutdown("certificate-reload", authenticator, reload);
     broker.run(&Tasks { control: control.clone(), tracker: connections.clone() });
     if let Some(http) = &http {
         http.serving(&broker.services.monitoring);
@@ -225,8 +227,8 @@ fn ready_info(
             .iter()
             .map(|bound| host_and_port(&bound.endpoint.host, bound.endpoint.port))
             .collect(),
-        metrics: http.map(HttpServer::metrics_url),
-        console: console.map(ConsoleListener::url),
+        metrics: http.and_then(HttpServer::metrics_url),
+        console: console.and_then(ConsoleListener::url),
         endpoints: BTreeMap::new(),
         data_dir: components.log_manager.dirs().first().map_or_default(|dir| dir.path().to_owned()),
         cluster_id: components.log_manager.cluster_id().to_owned(),

@@ -1,7 +1,7 @@
 //! The built-in catalog: the read-only part of Iceberg's REST protocol, on every broker. A table has the ACLs of its topic.
 
 use std::collections::BTreeSet;
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 use std::time::Duration;
 
 use config::{HttpEndpoint, keys};
@@ -10,6 +10,7 @@ use metadata::TableState;
 use node::caller::{Caller, CallerAccess};
 use node::http::{Endpoint, EndpointSpec, Request, Response};
 use node::newest_image::synchronize;
+use parking_lot::Mutex;
 use security::acl::{Operation, ResourceType};
 use serde_json::{Value as Json, json};
 use tokio::sync::{Notify, Semaphore};
@@ -42,7 +43,7 @@ const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(1);
 pub(crate) struct Catalog {
     host: Arc<Host>,
     is_demanded: Notify,
-    pub(crate) url: OnceLock<Result<String, String>>,
+    pub(crate) url: Mutex<Result<String, String>>,
     loads: Semaphore,
 }
 
@@ -51,7 +52,7 @@ impl Catalog {
         Self {
             host: Arc::clone(host),
             is_demanded: Notify::new(),
-            url: OnceLock::new(),
+            url: Mutex::new(Err("it opens with the first table".to_owned())),
             loads: Semaphore::new(LOADS_MAX),
         }
     }
@@ -188,7 +189,7 @@ impl Endpoint for Catalog {
     }
 
     fn opened(&self, url: Result<String, String>) {
-        drop(self.url.set(url));
+        *self.url.lock() = url;
     }
 }
 

@@ -126,12 +126,7 @@ impl Tables {
     }
 
     async fn access(&self) -> Access {
-        let url = self
-            .catalog
-            .url
-            .get()
-            .cloned()
-            .unwrap_or_else(|| Err("it opens with the first table".to_owned()));
+        let url = self.catalog.url.lock().clone();
         let s3 = Box::pin(self.host.store(None)).await.ok().and_then(|store| store.s3().cloned());
         let (s3_endpoint, s3_region) = s3.map_or_default(|s3| (s3.endpoint, s3.region));
         Access {

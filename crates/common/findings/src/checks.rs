@@ -47,7 +47,7 @@ checks! {
             "controller.quorum.voters of {{ $labels.instance }} differs from the voters"
         );
     METADATA_LOST = "KafkaMetadataLost", Warning, Controllers,
-        "Repeat the changes to topics, settings and ACLs that were made during the backup. A restart clears this finding.",
+        "Repeat the changes to topics, settings and ACLs that were made during the backup. This finding clears after a day.",
         alert(
             "ottla_metadata_entries_lost > 0",
             "0m",
@@ -100,6 +100,8 @@ checks! {
     CLOCK_SKEW = "KafkaClockSkew", Warning, Brokers,
         "Synchronize the clocks with NTP. Record timestamps, retention and certificate validity depend on them.",
         alert("increase(ottla_clock_steps_total[10m]) > 0", "0m", "The clock of {{ $labels.instance }} was stepped");
+    WORK_FAILS = "KafkaBackgroundWorkFails", Warning, Brokers,
+        "Remove the cause. The broker keeps retrying, and needs no restart.";
     TASK_PANICKED = "KafkaTaskPanicked", Degraded, Brokers,
         "Search the node's log for `panicked`, and report the bug. The task is restarted; if it keeps failing, restart the node.",
         alert(
@@ -144,14 +146,14 @@ checks! {
             "An out-of-sync replica was elected leader"
         );
     RECORDS_MISSING = "KafkaRecordsMissing", Warning, Partitions,
-        "The broker's log names the lost offsets. Resend those records, and check committed offsets with `ottla group describe`. A restart clears this finding.",
+        "The broker's log names the lost offsets. Resend those records, and check committed offsets with `ottla group describe`. This finding clears after a day.",
         alert(
             "ottla_logs_missing_records > 0",
             "0m",
             "{{ $labels.instance }} serves {{ $value }} logs that have lost records"
         );
-    FILES_DAMAGED = "KafkaFilesDamaged", Warning, Partitions,
-        "The broker repairs such damage, and reports separately if it cannot. Check the disk and the kernel's log. A restart clears this finding.";
+    FILES_DAMAGED = "KafkaFilesDamaged", Note, Partitions,
+        "The broker repairs such damage, and reports separately if it cannot. Check the disk and the kernel's log. This finding clears after ten minutes.";
     RECORDS_DAMAGED = "KafkaRecordsDamaged", Degraded, Partitions,
         "`ottla doctor` names the offsets and what prevents their repair. If no intact copy exists, `ottla partition skip-damaged TOPIC` gives the records up.",
         alert(

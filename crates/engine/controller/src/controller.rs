@@ -103,6 +103,7 @@ pub struct Controller {
     has_issued_ids: AtomicBool,
     pub measured: ControllerStats,
     log_survey: Mutex<LogSurvey>,
+    started_at: Monotonic,
 }
 
 /// One command's exclusive access to the metadata, from its decision to its commit.
@@ -166,6 +167,7 @@ impl Controller {
         let controller = Arc::new(Self {
             node: Node::Voter(Arc::new(node)),
             published,
+            started_at: (options.monotonic_clock)(),
             options,
             first_records,
             command_lock: Arc::new(Semaphore::new(1)),

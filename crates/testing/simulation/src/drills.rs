@@ -14,7 +14,7 @@ use std::time::Duration;
 
 use client::admin::configs::{self, Change, Resource, ResourceKind};
 use client::admin::topics::{self, NewTopic};
-use findings::Check;
+use findings::{Check, Finding};
 use futures_util::FutureExt as _;
 use futures_util::future::{LocalBoxFuture, join_all};
 use health::Snapshot;
@@ -74,6 +74,7 @@ pub(crate) const ALL: &[(&str, Layout, Script)] = drills![
     SINGLE: disks::failing_disks,
     SINGLE: disks::incomplete_backup,
     SINGLE: disks::troubled_process,
+    SINGLE: disks::rotting_segment,
 ];
 
 pub(crate) struct Drill {
@@ -151,11 +152,16 @@ impl Drill {
         self.keep_firing(minutes, &[]).await;
     }
 
-    /// Checks that the quick health checks have this finding, with this text.
-    async fn expect_finding(&self, check: &Check, text: &str) {
+    /// Runs the quick health checks.
+    async fn findings(&self) -> Vec<Finding> {
         let cluster = self.world.client().cluster();
         let snapshot = Box::pin(Snapshot::collect(&cluster, &cluster, SCRAPE_TIMEOUT)).await.unwrap();
-        let findings = health::evaluate(&snapshot);
+        health::evaluate(&snapshot)
+    }
+
+    /// Checks that the quick health checks have this finding, with this text.
+    async fn expect_finding(&self, check: &Check, text: &str) {
+        let findings = self.findings().await;
         let found = findings.iter().find(|it| it.check == check.name && it.message.contains(text));
         info!(
             "{}",

@@ -1,6 +1,6 @@
 //! The faults. Each repairs itself at its end. None goes beyond what `docs/guarantees.md` promises to survive.
 
-mod copies;
+pub(crate) mod copies;
 mod damage;
 mod disks;
 mod network;

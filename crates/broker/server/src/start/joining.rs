@@ -63,6 +63,7 @@ pub(super) async fn join(
         compute: ComputePool::new(cores()),
         metrics: components.metrics,
         duties: Duties::default(),
+        failures: Arc::default(),
         shutdown: components.shutdown,
         supervisor: Supervisor::current(),
     });

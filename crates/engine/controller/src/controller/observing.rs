@@ -73,6 +73,7 @@ impl Controller {
         Arc::new(Self {
             node: Node::Observer(Observer::default()),
             published,
+            started_at: (options.monotonic_clock)(),
             options,
             first_records: Vec::new(),
             command_lock: Arc::new(Semaphore::new(1)),

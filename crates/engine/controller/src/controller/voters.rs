@@ -110,9 +110,12 @@ impl Controller {
     }
 
     /// Returns the number of committed entries that this controller, as the only voter, found missing from its log at startup.
+    /// Nothing repairs such a loss, so it is reported for a day.
     #[must_use]
     pub fn lost_metadata_entries(&self) -> u64 {
-        self.node.voter().map_or(0, |node| node.lost_entries)
+        const REPORTED_MS: i64 = 24 * 60 * 60 * 1_000;
+        let is_recent = (self.options.monotonic_clock)().ms_since(self.started_at) < REPORTED_MS;
+        self.node.voter().filter(|_| is_recent).map_or(0, |node| node.lost_entries)
     }
 
     pub(super) fn raise_kraft_version(&self) -> BoxFuture<'_, Result<(), ApiError>> {

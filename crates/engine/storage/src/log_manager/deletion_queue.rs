@@ -7,11 +7,11 @@
 //!
 //! The broker does not need the delay, since readers hold segment files open. It exists for tools that copy a live data directory.
 //! Startup does not list the logs' own directories, so the segments that an earlier process left are removed when their log is opened
-//! or first scanned by retention.
+//! or first scanned by retention. A removal that fails returns to the queue.
 
 use std::collections::HashSet;
 use std::io;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use parking_lot::Mutex;
@@ -20,6 +20,9 @@ use timebase::Monotonic;
 use super::LogManager;
 use crate::fs::remove_if_exists;
 use crate::log::PendingDeletion;
+
+/// Delay before a failed removal is retried.
+const RETRY_MS: i64 = 10_000;
 
 #[derive(Debug, Default)]
 pub(super) struct DeletionQueue {
@@ -42,6 +45,23 @@ enum Garbage {
     Log(PathBuf),
     /// An undelete has become impossible. Stands for all deleted logs that are not kept, even those whose delay has not expired.
     ReleasedLogs,
+    Failed(FailedRemoval),
+}
+
+#[derive(Debug)]
+struct FailedRemoval {
+    path: PathBuf,
+    step: Step,
+    error: io::Error,
+}
+
+/// A step of a removal that can fail.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Step {
+    RemoveFile,
+    /// Makes the rename of a deleted log durable, and then queues the log.
+    SyncRename,
+    RemoveLog,
 }
 
 impl DeletionQueue {
@@ -54,6 +74,10 @@ impl DeletionQueue {
         self.add(Garbage::ReleasedLogs);
     }
 
+    pub(super) fn retry_later(&self, path: PathBuf, step: Step, error: io::Error) {
+        self.add(Garbage::Failed(FailedRemoval { path, step, error }));
+    }
+
     fn add(&self, garbage: Garbage) {
         self.waiting.lock().push(Waiting { garbage, since: None });
     }
@@ -64,6 +88,7 @@ impl DeletionQueue {
                 Garbage::Segments(segments) => segments.delay_ms,
                 Garbage::Log(_) => log_delay_ms,
                 Garbage::ReleasedLogs => 0,
+                Garbage::Failed(_) => RETRY_MS,
             };
             entry.since.get_or_insert(now).plus_ms(delay_ms) <= now
         };
@@ -89,6 +114,15 @@ impl LogManager {
         !self.deleted.waiting.lock().is_empty()
     }
 
+    /// Returns the path and the error of a removal that has failed, and awaits its retry.
+    #[must_use]
+    pub fn failed_removal(&self) -> Option<String> {
+        self.deleted.waiting.lock().iter().find_map(|entry| match &entry.garbage {
+            Garbage::Failed(failed) => Some(format!("{}: {}", failed.path.display(), failed.error)),
+            _ => None,
+        })
+    }
+
     /// Removes the segment files and logs whose delay has expired, and returns their number. Call this about once a second.
     pub fn remove_old_files(&self, now: Monotonic, log_delay_ms: i64) -> usize {
         let (mut files, mut logs, mut has_released) = (Vec::new(), HashSet::new(), false);
@@ -97,9 +131,10 @@ impl LogManager {
                 Garbage::Segments(segments) => files.extend(segments.files),
                 Garbage::Log(path) => drop(logs.insert(path)),
                 Garbage::ReleasedLogs => has_released = true,
+                Garbage::Failed(failed) => self.retry(failed),
             }
         }
-        let removed = self.remove_each(&files, |path| remove_if_exists(&*self.fs, path));
+        let removed = self.remove_each(&files, Step::RemoveFile);
         removed
             + if has_released { self.remove_deleted() } else { self.remove_logs(|path| logs.contains(path)) }
     }
@@ -125,17 +160,18 @@ impl LogManager {
             // A state without any directory looks like a lost log. Even so, a full disk needs the space.
             dir.forget_all_durably(&*self.fs).unwrap_or_else(|error| dir.failed(&error.into()));
         }
-        self.remove_each(&doomed, |path| self.fs.remove_dir_all(path))
+        self.remove_each(&doomed, Step::RemoveLog)
     }
 
-    fn remove_each(&self, paths: &[PathBuf], remove: impl Fn(&PathBuf) -> io::Result<()>) -> usize {
+    fn remove_each(&self, paths: &[PathBuf], step: Step) -> usize {
         let mut removed = 0;
         for path in paths {
-            match remove(path) {
+            match self.take_step(path, step) {
                 Ok(()) => removed += 1,
                 Err(error) if error.kind() == io::ErrorKind::NotFound => {}
                 Err(error) => {
-                    tracing::warn!(path = %path.display(), %error, "failed to remove deleted files; the next start tries again");
+                    tracing::warn!(path = %path.display(), %error, "failed to remove deleted files; will retry");
+                    self.deleted.retry_later(path.clone(), step, error);
                 }
             }
         }
@@ -143,5 +179,35 @@ impl LogManager {
             self.fs.file_cache().close_idle();
         }
         removed
+    }
+
+    fn retry(&self, FailedRemoval { path, step, error }: FailedRemoval) {
+        let Some(dir) = self.dirs.iter().find(|dir| path.starts_with(dir.path()) && !dir.is_offline()) else {
+            return;
+        };
+        if !dir.is_responsive() {
+            return self.deleted.retry_later(path, step, error);
+        }
+        // A log that was deleted since may have taken the name.
+        if self.deleted.logs.lock().contains(&path) {
+            return;
+        }
+        match self.take_step(&path, step) {
+            Ok(()) => self.fs.file_cache().close_idle(),
+            Err(error) if error.kind() == io::ErrorKind::NotFound => {}
+            Err(error) => self.deleted.retry_later(path, step, error),
+        }
+    }
+
+    fn take_step(&self, path: &Path, step: Step) -> io::Result<()> {
+        match step {
+            Step::RemoveFile => remove_if_exists(&*self.fs, path),
+            Step::SyncRename => {
+                self.fs.sync_dir(path.parent().unwrap_or(path))?;
+                self.deleted.add_log(path.to_owned());
+                Ok(())
+            }
+            Step::RemoveLog => self.fs.remove_dir_all(path),
+        }
     }
 }

@@ -5,13 +5,16 @@
 //! the same name completes the rename first.
 
 use std::collections::HashMap;
+use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
 
 use model::{TopicPartition, Uuid};
 use parking_lot::Mutex;
 
+use super::deletion_queue::Step;
 use super::{DELETE_SUFFIX, Entry, FutureLog, LogManager, State, dir_name};
+use crate::fault::Fault;
 
 /// Pending deletions by partition. A topic may be deleted more than once before its files are.
 #[derive(Debug, Default)]
@@ -63,9 +66,18 @@ impl LogManager {
         }
         for (dir, mut deletions) in by_dir {
             if let Err(error) = self.fs.sync_dir(&dir) {
-                tracing::warn!(log_dir = %dir.display(), logs = deletions.len(), %error, "failed to sync a log directory; its deleted logs stay on disk until the next start");
-                // An undelete must find them. The next startup removes or quarantines the others.
-                deletions.retain(|it| it.renamed.lock().clone().is_some_and(|path| self.is_kept(&path)));
+                tracing::warn!(log_dir = %dir.display(), logs = deletions.len(), %error, "failed to sync a log directory; its deleted logs stay on disk for now");
+                // An undelete must find those that are kept.
+                let is_unkept = |it: &mut Arc<Deletion>| {
+                    !it.renamed.lock().clone().is_some_and(|path| self.is_kept(&path))
+                };
+                let unsynced: Vec<_> = deletions.extract_if(.., is_unkept).collect();
+                // Only a sync that never reached the disk can be repeated. Otherwise the next startup removes or quarantines the logs.
+                if Fault::of(&error) == Fault::Process {
+                    for path in unsynced.iter().filter_map(|it| it.renamed.lock().clone()) {
+                        self.deleted.retry_later(path, Step::SyncRename, io::Error::other(error.to_string()));
+                    }
+                }
             }
             for deletion in &deletions {
                 // Stays locked until the path is listed, so that an undelete finds it in one of the two places.

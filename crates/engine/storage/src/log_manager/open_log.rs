@@ -40,6 +40,14 @@ impl LogManager {
         self.missing.lock().insert(partition.clone(), missing);
     }
 
+    /// Ends the report of a loss, unless the log has had another since.
+    pub fn forget_missing_records(&self, partition: &TopicPartition, missing: MissingRecords) {
+        let mut all = self.missing.lock();
+        if all.get(partition) == Some(&missing) {
+            all.remove(partition);
+        }
+    }
+
     /// Returns whether an earlier run of this node has left partitions.
     #[must_use]
     pub fn has_own_logs(&self) -> bool {

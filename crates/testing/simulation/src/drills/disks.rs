@@ -7,13 +7,17 @@ use findings::checks::*;
 use futures_util::future::join_all;
 use model::{BatchBuilder, BrokerId};
 use platform::Errno;
+use protocol::messages::alter_replica_log_dirs::{
+    AlterReplicaLogDir, AlterReplicaLogDirTopic, AlterReplicaLogDirsRequest,
+};
 use storage::fs::{Fs as _, Open};
 use tokio::time::sleep;
 
 use super::{Drill, beside};
-use crate::clients::{PRODUCE_VERSION, connect, produce, produce_request, push};
+use crate::clients::{PRODUCE_VERSION, connect, fetch, produce, produce_request, push};
 use crate::convergence::elect_missing_leaders;
 use crate::disk::Disk;
+use crate::faults::copies::skip_damaged;
 use crate::restore;
 use crate::world::eventually;
 
@@ -120,4 +124,36 @@ pub(super) async fn troubled_process(drill: &Drill) {
     .await;
     disk(drill).set_write_time(Duration::ZERO);
     drill.clear(2).await;
+}
+
+/// The only copy of a batch rots while its broker runs. The broker never restarts.
+pub(super) async fn rotting_segment(drill: &Drill) {
+    drill.start(&[("log.dirs", "/disk/a,/disk/b"), ("metadata.log.dir", "/disk/metadata")]).await;
+    drill.create("events", &[1], &[]).await;
+    drill.write("events", 5).await;
+    let segment = |dir: &str| Path::new(dir).join("events-0/00000000000000000000.log");
+    let mut dirs = ["/disk/a", "/disk/b"];
+    dirs.sort_by_key(|dir| disk(drill).exists(&segment(dir)));
+    let [target, source] = dirs;
+    let cluster = drill.world.client().cluster();
+    // It panics at a wrong checksum.
+    let consume = async || fetch(&cluster, BrokerId(1), ("events", 0), 0).await;
+    consume().await.unwrap();
+    disk(drill).fs.flip_bits(&segment(source), 64, 1).unwrap();
+    drill.stay_quiet(2).await;
+    assert!(consume().await.is_err());
+
+    let topic = AlterReplicaLogDirTopic { name: "events".into(), partitions: vec![0], ..Default::default() };
+    let dirs = vec![AlterReplicaLogDir { path: target.into(), topics: vec![topic], ..Default::default() }];
+    cluster.send_to(BrokerId(1), &AlterReplicaLogDirsRequest { dirs, ..Default::default() }).await.unwrap();
+    drill.fire(6, &[RECORDS_DAMAGED], &[]).await;
+    drill.expect_finding(WORK_FAILS, "move events-0 to another log directory").await;
+    drill.expect_finding(FILES_DAMAGED, "of events-0").await;
+
+    skip_damaged(&drill.world, BrokerId(1), "events").await;
+    drill.clear(5).await;
+    assert!(disk(drill).exists(&segment(target)) && !disk(drill).exists(&segment(source)));
+    consume().await.unwrap();
+    let findings = drill.findings().await;
+    assert!(findings.iter().all(|it| it.check == CONTROLLER_OPEN.name), "{findings:?}");
 }

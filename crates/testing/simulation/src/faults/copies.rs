@@ -51,7 +51,7 @@ pub(super) fn replace_disk(world: &World, node: &Node) -> BTreeSet<String> {
 }
 
 /// Does what `ottla partition skip-damaged` does, until the broker has no damage in the topic.
-pub(super) async fn skip_damaged(world: &World, broker: BrokerId, topic: &str) {
+pub(crate) async fn skip_damaged(world: &World, broker: BrokerId, topic: &str) {
     let skip = async || {
         let cluster = world.client().cluster();
         let mut request = DescribeLogDirsRequest { topics: Some(Vec::new()), ..Default::default() };

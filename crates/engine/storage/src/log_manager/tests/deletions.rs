@@ -5,6 +5,8 @@ use std::thread;
 
 use model::{LeaderEpoch, Offset, TopicPartition};
 use parking_lot::Mutex;
+use platform::Errno;
+use timebase::Monotonic;
 
 use super::{NOW, create, dir_name, names_like, open, partition, plant};
 use crate::fs::Fs;
@@ -64,6 +66,30 @@ fn a_new_log_begins_empty_though_the_deleted_one_of_its_name_is_still_there() {
     assert_eq!(logs.remove_deleted(), 3);
     assert_eq!(logs.partitions(), [tp]);
     assert_eq!(logs.dirs().iter().map(|dir| dir.log_count()).sum::<usize>(), 1);
+}
+
+#[test]
+fn a_failed_removal_is_reported_until_a_retry_succeeds() {
+    for fails_to_sync in [false, true] {
+        let fs = SimFs::new();
+        let logs = open(&fs, &["/a"]);
+        let tp = partition("orders", 0);
+        append(&create(&logs, &tp, 7));
+        logs.delete_later(&tp);
+        if fails_to_sync {
+            fs.fail_sync(0, Errno::MFILE);
+            logs.finish_deletions();
+        } else {
+            logs.finish_deletions();
+            fs.fail_operation(0, Errno::MFILE);
+        }
+        assert_eq!(logs.remove_deleted(), 0);
+        assert!(logs.failed_removal().is_some_and(|it| it.contains("orders-0")));
+        for second in 0..12 {
+            logs.remove_old_files(Monotonic(second * 1_000), 0);
+        }
+        assert_eq!((logs.failed_removal(), names_like(&fs, "/a", "orders").len()), (None, 0));
+    }
 }
 
 #[test]
