@@ -59,6 +59,7 @@ mod security {
 mod storage {
     mod adoption;
     mod backup;
+    mod bursts;
     mod damage;
     mod durability;
     mod export_to_kafka;
