@@ -2,6 +2,9 @@
 //!
 //! Version 3 (KIP-345) adds static members. From version 5 (KIP-559) on, a member must send both the protocol
 //! type and the protocol name.
+//!
+//! While a group is loading, its members are asked to rejoin. COORDINATOR_LOAD_IN_PROGRESS in this response is fatal
+//! to the Java consumer and to Connect (KAFKA-21468).
 
 use std::ops::RangeInclusive;
 
@@ -38,10 +41,23 @@ fn respond(outcome: Outcome) -> SyncGroupResponse {
     match outcome {
         Ok(GroupResponse::SyncGroup(response)) => response,
         Ok(other) => failed(replies::unexpected(&other)),
+        Err(ErrorCode::CoordinatorLoadInProgress) => failed(ErrorCode::RebalanceInProgress),
         Err(error) => failed(error),
     }
 }
 
 fn failed(error: ErrorCode) -> SyncGroupResponse {
     SyncGroupResponse { error_code: error.code(), ..SyncGroupResponse::default() }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_loading_coordinator_asks_the_member_to_rejoin() {
+        let error = |outcome| ErrorCode::from_code(respond(Err(outcome)).error_code);
+        assert_eq!(error(ErrorCode::CoordinatorLoadInProgress), ErrorCode::RebalanceInProgress);
+        assert_eq!(error(ErrorCode::NotCoordinator), ErrorCode::NotCoordinator);
+    }
 }
