@@ -42,12 +42,6 @@ pub struct MigrationPolicy {
     pub downgrades: bool,
 }
 
-impl GroupConfig {
-    pub(super) fn default_assignor(&self) -> Assignor {
-        self.consumer_assignors.first().copied().unwrap_or(Assignor::Uniform)
-    }
-}
-
 impl Default for GroupConfig {
     fn default() -> Self {
         Self {

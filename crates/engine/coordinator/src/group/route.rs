@@ -144,7 +144,11 @@ impl GroupShard {
                 Some(Group::Streams(group)) if group.member_count() > 0 => {
                     Some(ErrorCode::InconsistentGroupProtocol)
                 }
-                None if !member_id.is_empty() => Some(ErrorCode::UnknownMemberId),
+                // Only a new member may replace an empty group of another type.
+                Some(Group::Consumer(group)) if group.member_count() == 0 && !member_id.is_empty() => {
+                    Some(ErrorCode::UnknownMemberId)
+                }
+                Some(Group::Streams(_)) | None if !member_id.is_empty() => Some(ErrorCode::UnknownMemberId),
                 Some(Group::Classic(_) | Group::Consumer(_) | Group::Streams(_)) | None => None,
             }
         };

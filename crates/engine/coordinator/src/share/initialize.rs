@@ -20,6 +20,13 @@ impl ShareShard {
         if let Err(error) = self.check_initialize(key, state_epoch) {
             return Effect::Reply(ticket, ShareResponse::Done(Err(error)));
         }
+        // A late duplicate would erase the members' progress, and the leader could then skip to the log's end
+        // (KAFKA-21516). An explicit offset still applies, because older releases alter offsets within one epoch.
+        let is_repeated =
+            self.partitions.get(key).is_some_and(|known| known.state.state_epoch == state_epoch);
+        if is_repeated && start_offset.is_none() {
+            return Effect::ReplyWhenCommitted(ticket, ShareResponse::Done(Ok(())));
+        }
         let state = ShareState {
             snapshot_epoch: self.partitions.get(key).map_or(0, |known| known.state.snapshot_epoch + 1),
             state_epoch,

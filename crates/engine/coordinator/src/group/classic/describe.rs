@@ -1,5 +1,6 @@
 //! DescribeGroups, ListGroups and the data for metrics.
 
+use bytes::Bytes;
 use protocol::Str;
 use protocol::messages::describe_groups::{DescribedGroup, DescribedGroupMember};
 use protocol::messages::list_groups::ListedGroup;
@@ -8,13 +9,14 @@ use super::group::ClassicGroup;
 use super::state::State;
 
 impl ClassicGroup {
-    /// Describes the group. During a rebalance no protocol is selected, so the members have their last assignments but no metadata.
+    /// Describes the group. During a rebalance the members have neither metadata nor assignments: no protocol is
+    /// selected, and eager members have revoked their partitions (KAFKA-21648).
     pub(in crate::group) fn describe(&self) -> DescribedGroup {
         let is_stable = self.state == State::Stable;
         let protocol_name = if is_stable { self.protocol_name.as_deref() } else { None };
         let members = self.members.iter().map(|(member_id, member)| DescribedGroupMember {
             member_metadata: member.metadata(protocol_name),
-            member_assignment: member.assignment.clone(),
+            member_assignment: if is_stable { member.assignment.clone() } else { Bytes::new() },
             ..member.describe(member_id)
         });
         DescribedGroup {

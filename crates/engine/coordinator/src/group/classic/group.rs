@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
+use bytes::Bytes;
 use model::{ErrorCode, Millis};
 use protocol::Str;
 use protocol::messages::join_group::{JoinGroupRequestProtocol, JoinGroupResponse, JoinGroupResponseMember};
@@ -276,11 +277,11 @@ impl ClassicGroup {
         members.collect()
     }
 
-    pub(super) fn assignment_response(&self, member: &Member) -> SyncGroupResponse {
+    pub(super) fn assignment_response(&self, assignment: Bytes) -> SyncGroupResponse {
         SyncGroupResponse {
             protocol_type: self.protocol_type.as_deref().map(Str::from),
             protocol_name: self.protocol_name.as_deref().map(Str::from),
-            assignment: member.assignment.clone(),
+            assignment,
             ..SyncGroupResponse::default()
         }
     }

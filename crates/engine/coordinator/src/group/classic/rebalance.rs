@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use bytes::Bytes;
 use model::ErrorCode;
 
 use super::group::{ClassicGroup, InitialDelay};
@@ -196,7 +195,8 @@ impl ClassicGroup {
         }
     }
 
-    /// Fails all waiting SyncGroup requests and discards this generation's assignments.
+    /// Fails all waiting SyncGroup requests. The members keep their last assignments, because cooperative
+    /// members still consume them and an upgrade must not give them to others (KAFKA-21645).
     pub(super) fn refuse_syncs(&mut self, step: &mut Step<'_>, error: ErrorCode) {
         let awaiting = |member: &Member| matches!(member.waits_for, Waiting::Sync(_));
         let member_ids: Vec<_> = self
@@ -208,9 +208,6 @@ impl ClassicGroup {
         for member_id in &member_ids {
             self.complete_sync(step, member_id, error);
             self.reset_session(step, member_id);
-        }
-        for member in self.members.values_mut() {
-            member.assignment = Bytes::new();
         }
     }
 

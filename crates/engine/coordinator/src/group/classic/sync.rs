@@ -28,7 +28,7 @@ impl ClassicGroup {
         self.complete_sync(step, &member_id, ErrorCode::RebalanceInProgress);
         self.settle_sync(&member_id);
         if self.state == State::Stable {
-            let response = self.assignment_response(&self.members[&member_id]);
+            let response = self.assignment_response(self.members[&member_id].assignment.clone());
             return step.reply_when_committed(ticket, GroupResponse::SyncGroup(response));
         }
         if let Some(member) = self.members.get_mut(&member_id) {
@@ -49,12 +49,13 @@ impl ClassicGroup {
         };
         if request.generation_id != self.generation_id {
             Err(ErrorCode::IllegalGeneration)
+        } else if self.state.is_preparing() {
+            // Before the protocol check: a member that joined before a downgrade names its own first protocol.
+            Err(ErrorCode::RebalanceInProgress)
         } else if differs(request.protocol_type.as_deref(), self.protocol_type.as_deref())
             || differs(request.protocol_name.as_deref(), self.protocol_name.as_deref())
         {
             Err(ErrorCode::InconsistentGroupProtocol)
-        } else if self.state.is_preparing() {
-            Err(ErrorCode::RebalanceInProgress)
         } else {
             Ok(())
         }
@@ -81,8 +82,8 @@ impl ClassicGroup {
             let Some(member) = self.members.get_mut(member_id) else { continue };
             let Waiting::Sync(ticket) = member.waits_for else { continue };
             member.waits_for = Waiting::Nothing;
-            member.assignment = assignments.get(&**member_id).map_or_else(Bytes::new, |bytes| copy(bytes));
-            let response = self.assignment_response(&self.members[member_id]);
+            let assignment = assignments.get(&**member_id).map_or_else(Bytes::new, |bytes| copy(bytes));
+            let response = self.assignment_response(assignment);
             replies.push((ticket, GroupResponse::SyncGroup(response)));
             // The member's session was not enforced while it waited.
             self.reset_session(step, member_id);

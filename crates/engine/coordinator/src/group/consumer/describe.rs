@@ -1,6 +1,6 @@
 //! ConsumerGroupDescribe, and ListGroups.
 
-use std::collections::BTreeMap;
+use std::cmp::Reverse;
 
 use metadata::MetadataImage;
 use model::Uuid;
@@ -23,7 +23,7 @@ impl HardState {
         config: &GroupConfig,
         image: &MetadataImage,
     ) -> DescribedGroup {
-        let assignor = self.preferred_assignor().unwrap_or_else(|| config.default_assignor());
+        let assignor = self.assignor(config);
         let members = self.members().map(|(member_id, member)| {
             let target = self.target.of(member_id).map_or_default(|target| named(target, image));
             DescribedMember {
@@ -43,16 +43,14 @@ impl HardState {
         }
     }
 
-    /// Returns the assignor that most members request.
-    pub(super) fn preferred_assignor(&self) -> Option<Assignor> {
-        let mut votes: BTreeMap<&str, usize> = BTreeMap::new();
-        for (_, member) in self.members() {
-            if let Some(name) = &member.info.server_assignor {
-                *votes.entry(name).or_default() += 1;
-            }
-        }
-        let (name, _) = votes.into_iter().max_by_key(|(_, count)| *count)?;
-        Assignor::named(name)
+    /// Returns the configured assignor that most members request. The earlier one wins a tie.
+    pub(super) fn assignor(&self, config: &GroupConfig) -> Assignor {
+        let votes = |assignor: Assignor| {
+            let requested = self.members().map(|(_, member)| member.info.server_assignor.as_deref());
+            requested.filter(|name| *name == Some(assignor.name())).count()
+        };
+        let configured = config.consumer_assignors.iter().copied();
+        configured.min_by_key(|assignor| Reverse(votes(*assignor))).unwrap_or(Assignor::Uniform)
     }
 }
 

@@ -11,11 +11,11 @@ use super::member::{Current, MemberInfo, Subscription};
 use super::pattern;
 use super::reconcile::Reconciliation;
 use super::record::Change;
-use crate::group::assignor::{Assignor, MemberSpec, Partitions};
+use crate::group::VisibleTopics;
+use crate::group::assignor::{MemberSpec, Partitions};
 use crate::group::count::to_i32;
 use crate::group::modern::metadata_hash::metadata_hash;
 use crate::group::modern::{Context, GroupEpoch};
-use crate::group::{GroupConfig, VisibleTopics};
 use crate::shard::CoordinatorRecord;
 
 #[derive(Debug)]
@@ -60,13 +60,16 @@ impl Draft {
         let subscription = Arc::clone(&info.subscription);
         let has_resubscribed = info.subscription != before.info.subscription;
         let mut topics_before = has_resubscribed.then(|| self.group.topics());
-        let assignor_before =
-            (info.server_assignor != before.info.server_assignor).then(|| self.assignor(context.config));
-        if info != before.info || !self.group.members.contains_key(&member_id) {
+        let assignor_before = (info.server_assignor != before.info.server_assignor)
+            .then(|| self.group.assignor(context.config));
+        let is_known = self.group.members.contains_key(&member_id);
+        let has_moved = is_known && info.instance_id.is_some() && info.rack_id != before.info.rack_id;
+        if info != before.info || !is_known {
             self.put(&Change::Member(Arc::clone(&member_id), Some(info)));
         }
-        if assignor_before.is_some_and(|before| before != self.assignor(context.config)) {
-            // The topics are unchanged, but a different assignor has to reassign them.
+        let assignor_after = || self.group.assignor(context.config);
+        if has_moved || assignor_before.is_some_and(|before| before != assignor_after()) {
+            // The topics are unchanged, but they were assigned for another rack or by another assignor.
             topics_before.get_or_insert_with(|| self.group.topics());
         }
         let finds_others = self.match_pattern(context, &subscription, visible_topics);
@@ -183,17 +186,12 @@ impl Draft {
         let members: BTreeMap<Arc<str>, MemberSpec> = members.collect();
         let partitions =
             |topic_id: &Uuid| image.topic_by_id(*topic_id).map(|topic| to_i32(topic.partitions.len()));
-        for (member_id, partitions) in self.assignor(context.config).assign(&members, &partitions) {
+        for (member_id, partitions) in self.group.assignor(context.config).assign(&members, &partitions) {
             if self.group.target.of(&member_id).is_none_or(|before| **before != partitions) {
                 self.put(&Change::Target(member_id, Some(Arc::new(partitions))));
             }
         }
         self.put(&Change::TargetEpoch(Some((self.group.epoch.epoch, context.now.wall))));
-    }
-
-    /// Returns the assignor that most members request, or else the first configured one.
-    fn assignor(&self, config: &GroupConfig) -> Assignor {
-        self.group.preferred_assignor().unwrap_or_else(|| config.default_assignor())
     }
 
     /// Moves a member one step towards the target assignment.

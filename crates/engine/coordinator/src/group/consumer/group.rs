@@ -178,6 +178,8 @@ impl HardState {
     }
 
     fn remove(&mut self, member_id: &Arc<str>) {
+        // A load that races with compaction can miss the target assignment's own tombstone.
+        self.target.set(member_id, None);
         if let Some(current) = self.forget(member_id) {
             self.release(member_id, &current);
             self.members.remove_mut(member_id);

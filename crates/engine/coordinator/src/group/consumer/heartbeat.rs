@@ -15,6 +15,7 @@ use super::draft::{Draft, Update};
 use super::member::{Member, MemberInfo, Subscription};
 use crate::group::assignor::Partitions;
 use crate::group::modern::epoch::{JOIN_EPOCH, LEAVE_STATIC_EPOCH, validate_epoch};
+use crate::group::modern::member_id::validate_instance_id;
 use crate::group::modern::{Context, Owned};
 use crate::group::{ClientContext, VisibleTopics};
 
@@ -65,6 +66,9 @@ impl Draft {
         let known = self.group.member_key(member_id);
         let instance_id = request.instance_id.as_deref();
         let of_instance = instance_id.and_then(|id| self.group.static_members.get(id)).cloned();
+        if is_joining && let Some(member) = self.group.member(member_id) {
+            validate_instance_id(member_id, member.info.instance_id.as_deref(), instance_id)?;
+        }
         if is_joining && of_instance.is_none() && known.is_none() {
             self.check_capacity(context.config.consumer_max_size)?;
         }
@@ -132,7 +136,8 @@ pub(super) fn fenced_instance(member_id: &str, instance_id: &str, by: &str) -> A
     ApiError::new(ErrorCode::FencedInstanceId, message)
 }
 
-/// Builds the member's new metadata. Fields that the request omits keep their values.
+/// Builds the member's new metadata. Omitted fields keep their values, except that a join without a rack
+/// clears the rack.
 fn info(before: &MemberInfo, client: &ClientContext, request: &ConsumerGroupHeartbeatRequest) -> MemberInfo {
     let updated_field = |new: &Option<Str>, old: &Option<Arc<str>>| match new {
         Some(new) if old.as_deref() != Some(&**new) => Some(Arc::from(&**new)),
@@ -141,7 +146,8 @@ fn info(before: &MemberInfo, client: &ClientContext, request: &ConsumerGroupHear
     let same = |new: &str, old: &Arc<str>| if **old == *new { Arc::clone(old) } else { Arc::from(new) };
     MemberInfo {
         instance_id: updated_field(&request.instance_id, &before.instance_id),
-        rack_id: updated_field(&request.rack_id, &before.rack_id),
+        rack_id: updated_field(&request.rack_id, &before.rack_id)
+            .filter(|_| request.rack_id.is_some() || request.member_epoch != JOIN_EPOCH),
         client_id: same(&client.client_id, &before.client_id),
         client_host: same(&client.client_host, &before.client_host),
         subscription: subscription(before, request),

@@ -102,7 +102,8 @@ impl Replayed for ConsumerGroup {
                 match after {
                     Some(after) => {
                         let affects_assignment = after.subscription != before.subscription
-                            || after.server_assignor != before.server_assignor;
+                            || after.server_assignor != before.server_assignor
+                            || (after.instance_id.is_some() && after.rack_id != before.rack_id);
                         affects_assignment.then_some(Transition::Changed(member_id))
                     }
                     None => Some(Transition::Removed(identity(member_id, before))),

@@ -17,6 +17,7 @@ use crate::group::kind::Group;
 use crate::group::migration::maybe_downgrade;
 use crate::group::migration::removals;
 use crate::group::modern::ModernGroup;
+use crate::group::modern::metadata_hash::metadata_hash;
 use crate::group::request::Membership;
 use crate::group::responses::{join_error, sync_error};
 use crate::group::step::Step;
@@ -86,7 +87,16 @@ impl GroupShard {
 
     pub(super) fn heartbeat_in_consumer_group(&mut self, now: Now, member: &Membership) -> Option<ErrorCode> {
         let Some(Group::Consumer(group)) = self.groups.get_mut(&*member.group_id) else { return None };
-        let error = group.hard.heartbeat_classic(member).err().unwrap_or(ErrorCode::None);
+        let mut error = group.hard.heartbeat_classic(member).err().unwrap_or(ErrorCode::None);
+        // The group has no leader that would notice new partitions, and may have no other kind of member
+        // (KAFKA-21458). The member's JoinGroup bumps the epoch.
+        if error == ErrorCode::None && group.topics_version != self.topics_version {
+            if metadata_hash(&group.hard.topics(), &self.cluster.image) == group.hard.epoch.metadata_hash {
+                group.topics_version = self.topics_version;
+            } else {
+                error = ErrorCode::RebalanceInProgress;
+            }
+        }
         if matches!(error, ErrorCode::None | ErrorCode::RebalanceInProgress) {
             group.renew_session(&member.member_id, now, &self.cluster, &mut self.timers);
         }

@@ -103,6 +103,8 @@ impl HardState {
             Change::Epoch(epoch) => self.epoch = epoch.unwrap_or_default(),
             Change::Member(member_id, Some(info)) => self.describe(member_id, info),
             Change::Member(member_id, None) => {
+                // A load that races with compaction can miss the target assignment's own tombstone.
+                self.apply(&Change::Target(Arc::clone(member_id), None));
                 self.forget(member_id);
                 self.members.remove_mut(member_id);
             }

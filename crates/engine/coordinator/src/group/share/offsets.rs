@@ -3,9 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use model::{ApiError, ErrorCode, Offset, Uuid};
+use model::{ApiError, ErrorCode, Millis, Offset, Uuid};
 
 use super::draft::Draft;
+use super::record::Change;
 use crate::group::assignor::Partitions;
 use crate::group::modern::Context;
 use crate::group::request::{DeleteStates, InitializeStates, ShareStatesRequest, ShareStatesResponse};
@@ -62,6 +63,9 @@ impl Draft {
         let partitions: Partitions =
             topics.map(|(topic_id, partitions)| (*topic_id, partitions.keys().copied().collect())).collect();
         if !partitions.is_empty() {
+            // The new state epoch fences earlier requests that are still on their way (KAFKA-20910).
+            self.next_epoch_without(context);
+            self.put(&Change::TargetEpoch(Some((self.group.epoch.epoch, Millis(0)))));
             self.put_states(|states| states.begin(&partitions, &context.cluster.image));
         }
         // A negative offset leaves the choice to the partition's leader.

@@ -44,7 +44,13 @@ impl HardState {
 }
 
 fn described(member: &Member, offsets: &Offsets) -> DescribedMember {
-    let (info, assigned) = (&member.info, &member.current.assigned);
+    let info = &member.info;
+    // A member runs a task until it has confirmed the revocation.
+    let mut held = member.current.assigned.tasks();
+    let revoking = member.current.revoking.tasks();
+    held.active.extend(revoking.active);
+    held.standby.extend(revoking.standby);
+    held.warmup.extend(revoking.warmup);
     let endpoint = info.endpoint.as_ref().map(|endpoint| {
         Box::new(Endpoint { host: Str::from(&*endpoint.host), port: endpoint.port, ..Endpoint::default() })
     });
@@ -60,7 +66,7 @@ fn described(member: &Member, offsets: &Offsets) -> DescribedMember {
         client_tags: info.client_tags.iter().map(key_value).collect(),
         task_offsets: offsets.current.iter().map(task_offset).collect(),
         task_end_offsets: offsets.end.iter().map(task_offset).collect(),
-        assignment: assignment(assigned.active.keys(), &assigned.standby, &assigned.warmup),
+        assignment: assignment(&held.active, &held.standby, &held.warmup),
         ..DescribedMember::default()
     }
 }

@@ -8,6 +8,7 @@ use model::{ApiError, ErrorCode};
 
 use super::assignor::{self, MemberSpec, SubtopologySpec};
 use super::group::HardState;
+use super::member::Member;
 use super::reconcile::{OtherMembersTasks, Reconciliation};
 use super::record::{Change, GroupEpoch};
 use super::soft::SoftState;
@@ -81,7 +82,15 @@ impl Draft {
             epoch.metadata_hash = metadata_hash(&topics, image);
             Arc::new(Configured::new(topology, image)?)
         };
-        self.soft.configured = Some(Arc::clone(&configured));
+        let before = self.soft.configured.replace(Arc::clone(&configured));
+        // Endpoints have no partitions while topics are missing, even if their tasks stay (KAFKA-21486).
+        let is_serving =
+            |member: &Member| member.info.endpoint.is_some() && !member.current.assigned.is_empty();
+        if before.is_some_and(|before| before.is_ready() != configured.is_ready())
+            && self.group.members().any(|(_, member)| is_serving(member))
+        {
+            self.soft.endpoint_epoch += 1;
+        }
         epoch.validated_topology_epoch = if configured.is_ready() { topology.epoch() } else { -1 };
         epoch.assignment_configs = self.config(context).of_assignment();
         Ok((configured, epoch))

@@ -166,6 +166,8 @@ impl HardState {
     }
 
     fn remove(&mut self, member_id: &Arc<str>) {
+        // A load that races with compaction can miss the target assignment's own tombstone.
+        self.target.members.remove_mut(member_id);
         if let Some(current) = self.forget_instance(member_id) {
             self.release(member_id, &current);
             self.members.remove_mut(member_id);

@@ -128,6 +128,12 @@ impl Draft {
             && brought.epoch >= known.epoch()
             && !known.is_same(&Topology::of_request(brought)?)
         {
+            if brought.epoch == known.epoch() {
+                return refuse(
+                    ErrorCode::StreamsInvalidTopologyEpoch,
+                    "The member's topology differs from the group's, but has the same epoch. All members must run the same topology.",
+                );
+            }
             return refuse(ErrorCode::InvalidRequest, "Topology updates are not supported yet.");
         }
         let member_epoch = self.group.member(member_id).map_or(-1, |member| member.info.topology_epoch);
@@ -187,8 +193,8 @@ impl Draft {
     }
 }
 
-/// Builds the member's new metadata. Omitted fields keep their values, except that a join without an endpoint
-/// clears the endpoint.
+/// Builds the member's new metadata. Omitted fields keep their values, except that a join clears an omitted
+/// endpoint or rack.
 fn info(before: &MemberInfo, client: &ClientContext, request: &StreamsGroupHeartbeatRequest) -> MemberInfo {
     let updated_field = |new: &Option<Str>, old: &Option<Arc<str>>| match new {
         Some(new) if old.as_deref() != Some(&**new) => Some(Arc::from(&**new)),
@@ -204,7 +210,8 @@ fn info(before: &MemberInfo, client: &ClientContext, request: &StreamsGroupHeart
     });
     MemberInfo {
         instance_id: updated_field(&request.instance_id, &before.instance_id),
-        rack_id: updated_field(&request.rack_id, &before.rack_id),
+        rack_id: updated_field(&request.rack_id, &before.rack_id)
+            .filter(|_| request.rack_id.is_some() || request.member_epoch != JOIN_EPOCH),
         client_id: same(&client.client_id, &before.client_id),
         client_host: same(&client.client_host, &before.client_host),
         rebalance_timeout_ms: match request.rebalance_timeout_ms {

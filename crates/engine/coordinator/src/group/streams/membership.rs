@@ -13,6 +13,7 @@ use super::record::{Change, GroupEpoch};
 use super::task::{AssignedTasks, Tasks};
 use crate::group::modern::Context;
 use crate::group::modern::epoch::{JOIN_EPOCH, LEAVE_STATIC_EPOCH, validate_epoch};
+use crate::group::modern::member_id::validate_instance_id;
 use crate::group::request::StreamsHeartbeat;
 
 impl Draft {
@@ -28,6 +29,9 @@ impl Draft {
         let known = self.group.member_key(member_id);
         let instance_id = request.instance_id.as_deref();
         let of_instance = instance_id.and_then(|id| self.group.static_members.get(id)).cloned();
+        if is_joining && let Some(member) = self.group.member(member_id) {
+            validate_instance_id(member_id, member.info.instance_id.as_deref(), instance_id)?;
+        }
         if is_joining && of_instance.is_none() && known.is_none() {
             self.check_capacity(context.config.streams_max_size)?;
         }

@@ -50,11 +50,15 @@ impl Topology {
         self.0.epoch
     }
 
-    /// Compares two topologies, ignoring the order of subtopologies.
+    /// Compares two topologies, ignoring the order of subtopologies and of copartitioned topics. Kafka Streams
+    /// can order those differently in two instances of one application (KAFKA-21302).
     pub(super) fn is_same(&self, other: &Self) -> bool {
         let sorted = |topology: &Self| {
             let mut subtopologies = topology.0.subtopologies.clone();
             subtopologies.sort_by(|a, b| a.subtopology_id.cmp(&b.subtopology_id));
+            for subtopology in &mut subtopologies {
+                sort_copartition_groups(&mut subtopology.copartition_groups);
+            }
             subtopologies
         };
         self.epoch() == other.epoch() && sorted(self) == sorted(other)
@@ -85,6 +89,17 @@ impl Topology {
         }
         readers
     }
+}
+
+fn sort_copartition_groups(groups: &mut [record::CopartitionGroup]) {
+    for group in &mut *groups {
+        group.source_topics.sort_unstable();
+        group.repartition_source_topics.sort_unstable();
+    }
+    groups.sort_by(|a, b| {
+        (&a.source_topics, &a.repartition_source_topics)
+            .cmp(&(&b.source_topics, &b.repartition_source_topics))
+    });
 }
 
 /// Returns the topics that a subtopology reads.

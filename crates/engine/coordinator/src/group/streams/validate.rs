@@ -72,6 +72,12 @@ fn validate_join(request: &StreamsGroupHeartbeatRequest) -> Result<(), ApiError>
 }
 
 fn validate_topology(topology: &Topology) -> Result<(), ApiError> {
+    if topology.epoch < 0 {
+        return Err(invalid(format!(
+            "The topology's epoch is {}, but must not be negative.",
+            topology.epoch
+        )));
+    }
     let changelogs =
         topology.subtopologies.iter().flat_map(|subtopology| &subtopology.state_changelog_topics);
     match changelogs.into_iter().find(|topic| topic.partitions != 0) {

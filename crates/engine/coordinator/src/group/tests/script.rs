@@ -6,8 +6,8 @@
 //!
 //! ```text
 //! config initial_delay=3000 max_size=2 …           settings; if repeated, those of a new leader
-//! A join id= instance= v=9 protocols=range:m,… topics=t,u type= session= rebalance= group=
-//! A sync A#1=assignment … generation= id= instance= type= protocol=
+//! A join id= instance= v=9 protocols=range:m,… topics=t,u owned=t:0:1 type= session= rebalance= group=
+//! A sync A#1=assignment B#2=@t:0:1 … generation= id= instance= type= protocol=      `@`: as a consumer encodes it
 //! A heartbeat|commit|leave id= instance= generation= …
 //! A commit t-0=42 t-1=7:metadata v=9 retention= producer=
 //! A fetch t-0 …            all partitions if none is given; `stable`
@@ -15,6 +15,7 @@
 //! end-transaction 7 commit|abort
 //! pass 3000                milliseconds
 //! restart                  a new leader loads the log, which is compacted every second time
+//! miss some words          the next load misses the records that were printed with these words
 //! fail NOT_ENOUGH_REPLICAS | fail nothing
 //! other share g [gone]     a record of a group type that is not served
 //! show                     groups, members, deadlines
@@ -68,7 +69,7 @@ scripts! {
     late_members_are_removed,
     members_vote_for_a_protocol,
     groups_are_described_and_listed,
-    a_rebalancing_group_keeps_its_owners,
+    a_rebalancing_group_is_described_without_assignments,
     a_fresh_offset_outlives_its_empty_group,
     a_static_member_returns_with_other_topics,
     a_loaded_group_asks_for_its_protocols,
@@ -138,6 +139,13 @@ impl Script {
             "restart" => {
                 self.world().restart();
                 self.asked.clear();
+            }
+            "miss" => {
+                let words = command.words().join(" ");
+                self.world().log.retain(|logged| !print::logged(logged).contains(&words));
+                let missed = self.logged - self.world().log.len();
+                self.logged -= missed;
+                self.output.push(format!("records missed: {missed}"));
             }
             "fail" => {
                 let named = |code: &&ErrorCode| code.name() == command.word(0);

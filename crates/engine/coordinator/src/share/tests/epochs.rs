@@ -66,6 +66,21 @@ fn stale_state_epoch_is_fenced() {
 }
 
 #[test]
+fn a_late_duplicate_of_the_first_initialization_keeps_the_progress() {
+    let mut world = World::new(500);
+    let first = |state_epoch| ShareRequest::Initialize { key: key(0), state_epoch, start_offset: None };
+    let start_offset_after = |world: &mut World, request| {
+        assert_eq!(error(world.ask(request)), None);
+        let ShareResponse::Read(Ok(state)) = world.ask(read(0, 0)) else { panic!() };
+        state.start_offset
+    };
+    assert_eq!(start_offset_after(&mut world, first(0)), None);
+    assert_eq!(start_offset_after(&mut world, write(0, 7, Vec::new())), Some(Offset(7)));
+    assert_eq!(start_offset_after(&mut world, first(0)), Some(Offset(7)));
+    assert_eq!(start_offset_after(&mut world, first(1)), None);
+}
+
+#[test]
 fn unknown_partitions_and_negative_numbers_are_rejected() {
     let mut world = World::new(500);
     world.ask(initialize(0, 0, 5));

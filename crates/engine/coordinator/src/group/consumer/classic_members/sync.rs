@@ -19,15 +19,17 @@ impl HardState {
     ) -> Result<SyncGroupResponse, ErrorCode> {
         let (_, member, classic) =
             self.classic_member(&request.member_id, request.group_instance_id.as_deref())?;
-        let (protocol_name, metadata) = classic.protocols.first().ok_or(ErrorCode::UnknownMemberId)?;
         if request.generation_id != member.current.epoch {
             return Err(ErrorCode::IllegalGeneration);
         }
-        if request.protocol_type.as_deref().is_some_and(|name| name != CONSUMER_PROTOCOL_TYPE)
-            || request.protocol_name.as_deref().is_some_and(|name| name != &**protocol_name)
-        {
+        if request.protocol_type.as_deref().is_some_and(|name| name != CONSUMER_PROTOCOL_TYPE) {
             return Err(ErrorCode::InconsistentGroupProtocol);
         }
+        // A member that joined before the upgrade names the classic group's protocol, which need not be its
+        // first one (KAFKA-21719).
+        let named = request.protocol_name.as_deref();
+        let protocol = classic.protocols.iter().find(|(name, _)| named.is_none_or(|named| named == &**name));
+        let (_, metadata) = protocol.ok_or(ErrorCode::InconsistentGroupProtocol)?;
         if self.epoch.epoch > member.current.epoch && member.current.state != MemberState::UnrevokedPartitions
         {
             return Err(ErrorCode::RebalanceInProgress);

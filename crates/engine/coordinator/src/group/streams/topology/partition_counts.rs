@@ -106,9 +106,6 @@ impl<'a> PartitionCounts<'a> {
     fn copartition(&mut self, subtopologies: &[&'a Subtopology]) -> Result<(), Refusal> {
         let made = subtopologies.iter().flat_map(|subtopology| &subtopology.repartition_source_topics);
         let made: BTreeMap<&str, bool> = made.map(|topic| (&*topic.name, topic.partitions != 0)).collect();
-        // Copartitioning never changes the count of a topic that has a fixed one.
-        let fixed = made.iter().filter(|(_, is_fixed)| **is_fixed).filter_map(|(topic, _)| self.of(topic));
-        let fixed: BTreeSet<i32> = fixed.collect();
         for subtopology in subtopologies {
             for group in &subtopology.copartition_groups {
                 let idx = |idx: &i16| usize::try_from(*idx).ok();
@@ -118,7 +115,7 @@ impl<'a> PartitionCounts<'a> {
                 let repartition =
                     repartition.filter_map(|idx| Some(&subtopology.repartition_source_topics.get(idx)?.name));
                 let topics = external.chain(repartition).map(|topic| &**topic).collect();
-                self.copartition_group(&topics, &made, &fixed)?;
+                self.copartition_group(&topics, &made)?;
             }
         }
         Ok(())
@@ -129,7 +126,6 @@ impl<'a> PartitionCounts<'a> {
         &mut self,
         topics: &BTreeSet<&'a str>,
         made: &BTreeMap<&str, bool>,
-        fixed: &BTreeSet<i32>,
     ) -> Result<(), Refusal> {
         if topics.is_empty() {
             return Ok(());
@@ -140,19 +136,17 @@ impl<'a> PartitionCounts<'a> {
         };
         let (repartition, external) = (with_counts(true), with_counts(false));
 
-        let same = |counts: &[i32]| counts.iter().all(|count| Some(count) == counts.first());
-        let partitions = if external.is_empty() {
-            if fixed.len() > 1 {
-                return Err(copartition_mismatch(&repartition));
-            }
-            fixed.first().or_else(|| repartition.values().max()).copied()
-        } else {
-            if !same(&external.values().copied().collect::<Vec<_>>()) {
-                return Err(copartition_mismatch(&external));
-            }
-            external.values().next().copied()
-        };
-        let Some(partitions) = partitions else { return Ok(()) };
+        // The group's external topics decide the count, or else its fixed repartition topics.
+        let mut deciding = external;
+        if deciding.is_empty() {
+            deciding = repartition.clone();
+            deciding.retain(|topic, _| made.get(topic) == Some(&true));
+        }
+        let first = deciding.values().next();
+        if deciding.values().any(|count| Some(count) != first) {
+            return Err(copartition_mismatch(&deciding));
+        }
+        let Some(&partitions) = first.or_else(|| repartition.values().max()) else { return Ok(()) };
         for (topic, count) in repartition {
             if made.get(topic) == Some(&true) && count != partitions {
                 return Err(Refusal::topics(

@@ -7,10 +7,14 @@ use model::{ErrorCode, LeaderEpoch, Offset, ProducerEpoch, ProducerId};
 use protocol::messages::join_group::{JoinGroupRequest, JoinGroupRequestProtocol};
 use protocol::messages::leave_group::{LeaveGroupRequest, MemberIdentity};
 use protocol::messages::sync_group::{SyncGroupRequest, SyncGroupRequestAssignment};
-use protocol::records::data::consumer_protocol_subscription::ConsumerProtocolSubscription;
+use protocol::records::data::consumer_protocol_assignment::{ConsumerProtocolAssignment, TopicPartition};
+use protocol::records::data::consumer_protocol_subscription::{
+    ConsumerProtocolSubscription, TopicPartition as OwnedPartitions,
+};
 use protocol::{Encoder, Message, Str};
 
 use super::Client;
+use crate::group::assignor::Assignor;
 use crate::group::tests::topics::topic_id;
 use crate::group::tests::world::bytes;
 use crate::group::{
@@ -85,6 +89,10 @@ impl<'a> Command<'a> {
             consumer_max_size: self.number("consumer_max_size", i32::MAX).try_into().unwrap(),
             share_max_size: self.number("share_max_size", 200).try_into().unwrap(),
             streams_max_size: self.number("streams_max_size", i32::MAX).try_into().unwrap(),
+            consumer_assignors: match self.option("assignors") {
+                None => default.consumer_assignors.clone(),
+                Some(names) => names.split(',').map(|name| Assignor::named(name).unwrap()).collect(),
+            },
             consumer_migration: match self.option("migration") {
                 None => default.consumer_migration,
                 Some(policy) => {
@@ -153,7 +161,9 @@ impl<'a> Command<'a> {
             self.option("protocols").unwrap_or("range").split(',').filter(|name| !name.is_empty());
         let protocol = |given: &str| {
             let (name, text) = given.split_once(':').unwrap_or((given, "m"));
-            let metadata = self.option("topics").map_or_else(|| bytes(text), subscription);
+            let metadata = self
+                .option("topics")
+                .map_or_else(|| bytes(text), |topics| subscription(topics, self.option("owned")));
             JoinGroupRequestProtocol { name: name.into(), metadata, ..Default::default() }
         };
         let request = JoinGroupRequest {
@@ -178,7 +188,7 @@ impl<'a> Command<'a> {
         let given = self.options.iter().filter(|(key, _)| key.contains('#'));
         let assignments = given.map(|(id, text)| SyncGroupRequestAssignment {
             member_id: member_id(id).into(),
-            assignment: bytes(text),
+            assignment: text.strip_prefix('@').map_or_else(|| bytes(text), assignment),
             ..Default::default()
         });
         let request = SyncGroupRequest {
@@ -279,11 +289,29 @@ pub(super) fn error(code: i16) -> &'static str {
     ErrorCode::from_code(code).name()
 }
 
-fn subscription(topics: &str) -> Bytes {
-    let value = ConsumerProtocolSubscription {
+/// Parses `t:0:1`.
+fn topic_and_partitions(text: &str) -> (Str, Vec<i32>) {
+    let mut parts = text.split(':');
+    (parts.next().unwrap().into(), parts.map(|partition| partition.parse().unwrap()).collect())
+}
+
+fn subscription(topics: &str, owned: Option<&str>) -> Bytes {
+    let owned = owned.map(topic_and_partitions);
+    let owned = owned.map(|(topic, partitions)| OwnedPartitions { topic, partitions, ..Default::default() });
+    embedded(&ConsumerProtocolSubscription {
         topics: topics.split(',').map(Str::from).collect(),
+        owned_partitions: owned.into_iter().collect(),
         ..Default::default()
-    };
+    })
+}
+
+fn assignment(text: &str) -> Bytes {
+    let (topic, partitions) = topic_and_partitions(text);
+    let assigned_partitions = vec![TopicPartition { topic, partitions, ..Default::default() }];
+    embedded(&ConsumerProtocolAssignment { assigned_partitions, ..Default::default() })
+}
+
+fn embedded(value: &impl Message) -> Bytes {
     let mut out = Encoder::default();
     out.put(&3i16.to_be_bytes());
     value.write(&mut out, 3).unwrap();

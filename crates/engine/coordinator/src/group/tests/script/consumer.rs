@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! topics t:4 u:2 interval=0          the cluster's topics and the assignment interval
-//! A joins topics=t,u pattern= sees=t,u instance= rebalance= assignor= group= id= v=1
+//! A joins topics=t,u pattern= sees=t,u instance= rack= rebalance= assignor= group= id= v=1
 //! A beats                            reports its owned partitions if they changed since its last report
 //! A beats epoch= owned=t:0:1,u:0 topics= …
 //! A keeps                            sends a heartbeat without having revoked anything
@@ -42,6 +42,15 @@ scripts! {
     a_group_becomes_classic_when_all_have_caught_up,
     migration_may_be_forbidden,
     two_members_expire_at_once,
+    a_sync_crosses_an_upgrade,
+    a_sync_crosses_a_downgrade,
+    an_upgrade_keeps_one_owner_per_partition,
+    classic_members_learn_of_new_partitions,
+    a_stale_join_keeps_an_empty_group,
+    a_static_member_changes_its_rack,
+    a_member_keeps_its_instance_id,
+    members_vote_for_an_assignor,
+    a_load_misses_a_tombstone,
 }
 
 /// A member's state from its latest responses.

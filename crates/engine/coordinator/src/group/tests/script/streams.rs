@@ -11,7 +11,7 @@
 //! ```
 //! A topology is a list of subtopologies, separated by commas: id, source topics, repartition source topics, changelogs and sink
 //! topics, separated by `/`; `+` between topics, `-` for none, `r*3` for three partitions. A subtopology that ends with `!` joins all
-//! that it reads.
+//! that it reads; with `!!`, the join lists them in reverse.
 
 use std::collections::BTreeMap;
 
@@ -48,6 +48,10 @@ scripts! {
     a_lost_write_changes_nothing,
     a_group_changes_its_kind_when_it_is_empty,
     what_is_set_for_a_group_takes_effect,
+    topologies_are_compared,
+    endpoints_follow_a_recreated_topic,
+    a_static_member_joins_again,
+    a_member_is_described_with_the_tasks_it_revokes,
 }
 
 /// A member's state from its latest responses.
@@ -179,14 +183,20 @@ fn topology_of(text: &str, epoch: i32) -> Topology {
         TopicInfo { name: name.into(), partitions: partitions.parse().unwrap(), ..Default::default() }
     };
     let subtopologies = text.split(',').map(|text| {
-        let (text, is_joined) = text.strip_suffix('!').map_or((text, false), |text| (text, true));
+        let is_joined = text.ends_with('!');
+        let is_reversed = text.ends_with("!!");
+        let text = text.trim_end_matches('!');
         let parts: Vec<&str> = text.split('/').chain(["-"; 4]).take(5).collect();
         let (sources, repartition) = (list(parts[1]), list(parts[2]));
-        let joined = CopartitionGroup {
+        let mut joined = CopartitionGroup {
             source_topics: (0..sources.len() as i16).collect(),
             repartition_source_topics: (0..repartition.len() as i16).collect(),
             ..Default::default()
         };
+        if is_reversed {
+            joined.source_topics.reverse();
+            joined.repartition_source_topics.reverse();
+        }
         Subtopology {
             subtopology_id: parts[0].into(),
             source_topics: sources.into_iter().map(Str::from).collect(),
