@@ -6,9 +6,13 @@
 //!
 //! | with KIP-890     | abort, last epoch | abort, current | commit, last epoch | commit, current |
 //! |------------------|-------------------|----------------|--------------------|-----------------|
-//! | `Empty`          | fenced            | aborted        | fenced             | invalid         |
-//! | `CompleteAbort`  | repeated          | aborted        | fenced             | invalid         |
-//! | `CompleteCommit` | invalid           | aborted        | repeated           | invalid         |
+//! | `Empty`          | fenced            | aborted        | fenced             | committed       |
+//! | `CompleteAbort`  | repeated          | aborted        | fenced             | committed       |
+//! | `CompleteCommit` | invalid           | aborted        | repeated           | committed       |
+//!
+//! With the current epoch, these states end an empty transaction. A coordinator that has not yet learned of its
+//! successor sees every new transaction as empty. Its write then fails with a retriable error, whereas
+//! INVALID_TXN_STATE would be fatal to the client (KAFKA-21181).
 //!
 //! If a commit finds its transaction aborted, the coordinator has aborted it in the meantime because it timed
 //! out. INVALID_TXN_STATE would be fatal to the client, whereas fencing makes it start again (KAFKA-20785).
@@ -124,7 +128,7 @@ fn decide_with_epochs(current: &Transaction, (id, epoch): Producer, is_commit: b
     }
     let is_repeated = has_last_epoch || has_rotated;
     match (current.state, is_commit) {
-        (TransactionState::Ongoing, _) | (TransactionState::Empty, false) => Decision::End,
+        (TransactionState::Ongoing | TransactionState::Empty, _) => Decision::End,
         (TransactionState::PrepareCommit | TransactionState::PrepareAbort, _) => {
             Decision::Refused(ErrorCode::ConcurrentTransactions)
         }
@@ -133,7 +137,7 @@ fn decide_with_epochs(current: &Transaction, (id, epoch): Producer, is_commit: b
         {
             Decision::Repeated
         }
-        (TransactionState::CompleteCommit | TransactionState::CompleteAbort, false) if !is_repeated => {
+        (TransactionState::CompleteCommit | TransactionState::CompleteAbort, _) if !is_repeated => {
             Decision::End
         }
         (TransactionState::CompleteAbort, true) if is_repeated => {

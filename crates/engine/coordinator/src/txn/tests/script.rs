@@ -38,6 +38,7 @@ scripts! {
     "txn", player();
     a_producer_commits_and_aborts,
     a_producer_with_epochs_commits_and_aborts,
+    an_empty_transaction_commits,
     a_second_producer_fences_the_first,
     a_producer_goes_on_after_an_error,
     epochs_run_out,
