@@ -134,7 +134,7 @@ impl Receiver {
         let push_bytes_max = self.push_bytes_max;
         let client = self.client(id, caller, now);
         let admitted = client.admit(push, push_bytes_max, now);
-        client.is_terminating = push.is_terminating;
+        client.is_terminating |= push.is_terminating && admitted.is_ok();
         client.last_error = admitted.err().unwrap_or(ErrorCode::None);
         admitted
     }
@@ -323,6 +323,20 @@ mod tests {
         assert_eq!(receiver.admit(push(&subscribed), caller(2), Monotonic(9000)), Ok(()), "connected anew");
         let nobody = Push { client_instance_id: Uuid::ZERO, ..push(&subscribed) };
         assert_eq!(receiver.admit(nobody, caller(1), Monotonic(0)), Err(ErrorCode::InvalidRequest));
+    }
+
+    #[test]
+    fn only_an_admitted_push_terminates_a_client() {
+        let mut receiver = receiver();
+        let subscribed = receiver.subscribe(ID, caller(1), Monotonic(0)).unwrap();
+        let mut admit = |push, ms| receiver.admit(push, caller(1), Monotonic(ms));
+        let last = Push { is_terminating: true, ..push(&subscribed) };
+        let stale = Push { subscription_id: last.subscription_id ^ 1, ..last };
+        assert_eq!(admit(stale, 10), Err(ErrorCode::UnknownSubscriptionId));
+        assert_eq!(admit(last, 20), Ok(()));
+        // A refused push does not undo the termination either.
+        assert_eq!(admit(push(&subscribed), 2000), Err(ErrorCode::InvalidRequest));
+        assert_eq!(admit(push(&subscribed), 4000), Err(ErrorCode::InvalidRequest));
     }
 
     #[test]
