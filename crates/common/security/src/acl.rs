@@ -29,7 +29,7 @@ pub use authorizer::{AccessRequest, Authorizer, AuthorizerError, Decision, Rule}
 pub use codes::{Operation, PatternType, Permission, ResourceType};
 pub use entry::Acl;
 pub use filter::{AclFilter, UnknownFilter};
-pub use host::{HostPattern, InvalidCidr};
+pub use host::{HostPattern, InvalidCidr, java_text};
 pub use index::AclIndex;
 pub use roles::Roles;
 

@@ -57,13 +57,7 @@ impl Origin {
 
 /// Formats an address like Java's `InetAddress.toString`, without a host name.
 pub fn java_host(peer: SocketAddr) -> Arc<str> {
-    match peer.ip().to_canonical() {
-        IpAddr::V4(address) => format!("/{address}").into(),
-        IpAddr::V6(address) => {
-            let groups: Vec<String> = address.segments().iter().map(|group| format!("{group:x}")).collect();
-            format!("/{}", groups.join(":")).into()
-        }
-    }
+    format!("/{}", security::acl::java_text(peer.ip())).into()
 }
 
 /// Returns the client id of a request, which every version of the header has in the same place. It is empty if it cannot be read.

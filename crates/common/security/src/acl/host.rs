@@ -1,6 +1,7 @@
 //! The host part of an ACL: any host (`*`), one address, or a CIDR range (KIP-1276).
 //!
-//! Single addresses are compared as text, in Java's format: `10.0.0.9`, `fe80:0:0:0:0:0:0:1a`.
+//! Clients' addresses arrive as text in Java's format: `10.0.0.9`, `fe80:0:0:0:0:0:0:1a`. An ACL's address is converted to
+//! that format once, so it may be spelled in any way.
 
 use std::fmt;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
@@ -12,6 +13,8 @@ use super::WILDCARD;
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct HostPattern {
     text: Arc<str>,
+    /// The address in Java's format, if `text` spells it differently.
+    canonical: Option<Arc<str>>,
     range: Option<Range>,
 }
 
@@ -27,11 +30,16 @@ enum Range {
 pub struct InvalidCidr(String);
 
 impl HostPattern {
-    /// Accepts any text. Text that is neither `*` nor a valid range matches only a host with exactly that
-    /// text.
+    /// Accepts any text. Text that is not `*`, an address or a valid range matches only a host with exactly
+    /// that text.
     #[must_use]
     pub fn new(text: &str) -> Self {
-        Self { text: Arc::from(text), range: Self::parse_range(text).ok().flatten() }
+        let canonical = parse_address(text).map(java_text).filter(|canonical| canonical != text);
+        Self {
+            text: Arc::from(text),
+            canonical: canonical.map(Arc::from),
+            range: Self::parse_range(text).ok().flatten(),
+        }
     }
 
     #[must_use]
@@ -55,7 +63,8 @@ impl HostPattern {
     /// Returns whether the pattern matches `host`, an IP address in Java's text format.
     #[must_use]
     pub fn matches(&self, host: &str) -> bool {
-        &*self.text == WILDCARD || &*self.text == host || self.range.is_some_and(|range| range.contains(host))
+        let text = &**self.canonical.as_ref().unwrap_or(&self.text);
+        text == WILDCARD || text == host || self.range.is_some_and(|range| range.contains(host))
     }
 
     fn parse_range(text: &str) -> Result<Option<Range>, InvalidCidr> {
@@ -84,6 +93,29 @@ impl Range {
             (Self::V6 { network, mask }, Ok(IpAddr::V6(address))) => u128::from(address) & mask == network,
             _ => false,
         }
+    }
+}
+
+/// Parses a single address. An IPv6 zone such as `%eth0` is ignored, and numbers with leading zeros are still decimal.
+fn parse_address(text: &str) -> Option<IpAddr> {
+    if text.contains('/') {
+        return None;
+    }
+    if text.contains(':') {
+        let address = text.split_once('%').map_or(text, |(address, _)| address);
+        return address.parse().ok().map(IpAddr::V6);
+    }
+    let octet = |digits: &str| digits.parse().ok().filter(|_| digits.bytes().all(|b| b.is_ascii_digit()));
+    let octets: Vec<u8> = text.split('.').map(octet).collect::<Option<_>>()?;
+    <[u8; 4]>::try_from(octets).ok().map(IpAddr::from)
+}
+
+/// Formats an address like Java's `InetAddress.getHostAddress`. An IPv4-mapped address is formatted as IPv4.
+#[must_use]
+pub fn java_text(address: IpAddr) -> String {
+    match address.to_canonical() {
+        IpAddr::V4(address) => address.to_string(),
+        IpAddr::V6(address) => address.segments().map(|group| format!("{group:x}")).join(":"),
     }
 }
 
@@ -142,6 +174,27 @@ mod tests {
         assert!(matches("0.0.0.0/0", "1.2.3.4") && matches("::/0", "fe80:0:0:0:0:0:0:1a"));
         assert!(matches("fe80::/10", "fe80:0:0:0:0:0:0:1a") && !matches("fe80::/10", "ff80:0:0:0:0:0:0:1a"));
         assert!(matches("*", "anything") && matches("h", "h") && !matches("h", "H"));
+    }
+
+    #[test]
+    fn an_address_matches_in_any_spelling() {
+        let spellings = [
+            ("0:0:0:0:0:0:0:1", &["::1", "0:0:0:0:0:0:0:1", "0000::0001"][..]),
+            ("fe80:0:0:0:0:0:0:1a", &["fe80::1a", "FE80::1A", "fe80::1a%eth0"]),
+            ("10.0.0.9", &["10.0.0.9", "010.000.000.009", "::ffff:10.0.0.9", "::ffff:a00:9"]),
+        ];
+        for (host, _) in spellings {
+            for (meant, texts) in spellings {
+                for text in texts {
+                    let pattern = HostPattern::new(text);
+                    assert_eq!(pattern.matches(host), host == meant, "{text} and {host}");
+                    assert_eq!(pattern.as_str(), *text);
+                }
+            }
+        }
+        for text in ["10.9", "10.0.0.+9", "10.0.0.9.", "10.0.0.265", "10.0.0.9%eth0", ""] {
+            assert!(!HostPattern::new(text).matches("10.0.0.9"), "{text}");
+        }
     }
 
     #[test]
