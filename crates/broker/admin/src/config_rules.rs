@@ -9,7 +9,7 @@ use model::{ApiError, BrokerId, ErrorCode, clamp};
 use network::tls::ServerTls;
 use node::clock;
 use node::internal_topics::{self, schemas_topic};
-use node::topics::REMOTE_LOG_METADATA;
+use node::topics::{REMOTE_LOG_METADATA, validate_topic_name};
 use storage::fs::serving::run_blocking;
 
 /// Validation rules from the table of keys, combined with this broker's defaults.
@@ -57,7 +57,10 @@ impl ConfigRules for KeyRules {
                 node::table_topics::check_settings(&self.config, image, &resource.name, &settings)?;
                 check_schema_validation(&self.config, &dynamic, &resource.name, before, overrides)
             }
-            ConfigResourceKind::Group => config::validate_group_configs(&self.config, overrides),
+            ConfigResourceKind::Group => {
+                config::validate_group_configs(&self.config, overrides)?;
+                check_dead_letter_topic(overrides)
+            }
             ConfigResourceKind::Broker => {
                 let before = image.dynamic_broker_configs(BrokerId(self.config.node_id()));
                 config::validate_broker_configs(&self.config, &before, resource, overrides)?;
@@ -221,6 +224,17 @@ fn check_certificates(
         })?;
     }
     Ok(())
+}
+
+/// Refuses a dead-letter topic that could never be created.
+fn check_dead_letter_topic(overrides: &[(&str, &str)]) -> Result<(), ApiError> {
+    const KEY: &str = "errors.deadletterqueue.topic.name";
+    let topic = overrides.iter().find(|(key, _)| *key == KEY).map_or("", |(_, topic)| topic.trim());
+    if topic.is_empty() {
+        return Ok(());
+    }
+    validate_topic_name(topic)
+        .map_err(|problem| ApiError::new(ErrorCode::InvalidConfig, format!("{KEY}: {problem}")))
 }
 
 #[cfg(test)]

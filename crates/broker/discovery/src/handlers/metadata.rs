@@ -6,7 +6,8 @@
 //!   may. The response waits until such a topic exists, which takes a few milliseconds and saves the client a
 //!   retry.
 //! - Version 8: authorised operations of topics and, up to version 10, of the cluster.
-//! - Versions 10 and 12: topic ids in the response and in the request, respectively.
+//! - Versions 10 and 12: topic ids in the response and in the request, respectively. A topic with neither
+//!   a name nor an id is ignored.
 //! - Version 13: a top-level error.
 
 use std::collections::BTreeSet;
@@ -35,8 +36,8 @@ const TOPIC_IDS_SINCE: i16 = 12;
 
 pub(super) fn handle(context: Context, input: Decoder) -> protocol::wire::Result<Reply> {
     let request: MetadataRequest = context.decode(input)?;
-    if let Some(error) = invalid(context.api_version, &request) {
-        return Ok(context.reply(&refused(&request, error)));
+    if context.api_version < TOPIC_IDS_SINCE && request.topics.iter().flatten().any(is_by_id) {
+        return Ok(context.reply(&refused(&request, ErrorCode::InvalidRequest)));
     }
     let image = context.node.live.applied_image();
     let missing = topics_to_create(&context, &request, &image);
@@ -56,16 +57,8 @@ pub(super) fn handle(context: Context, input: Decoder) -> protocol::wire::Result
     }))
 }
 
-/// Returns the error if the request as a whole is invalid.
-fn invalid(version: i16, request: &MetadataRequest) -> Option<ErrorCode> {
-    let mut topics = request.topics.iter().flatten();
-    if version < TOPIC_IDS_SINCE {
-        let is_by_id = |topic: &MetadataRequestTopic| topic.name.is_none() || !topic.topic_id.is_zero();
-        return topics.any(is_by_id).then_some(ErrorCode::InvalidRequest);
-    }
-    // Kafka returns the same error for a topic with neither name nor id.
-    let is_nothing = |topic: &MetadataRequestTopic| topic.name.is_none() && topic.topic_id.is_zero();
-    topics.any(is_nothing).then_some(ErrorCode::UnknownServerError)
+fn is_by_id(topic: &MetadataRequestTopic) -> bool {
+    topic.name.is_none() || !topic.topic_id.is_zero()
 }
 
 fn refused(request: &MetadataRequest, error: ErrorCode) -> MetadataResponse {
@@ -188,10 +181,11 @@ impl View<'_> {
             if !seen.insert((topic.topic_id.0, name.filter(|_| topic.topic_id.is_zero()))) {
                 continue;
             }
-            answers.push(match name {
-                Some(name) if topic.topic_id.is_zero() => self.by_name(name),
-                _ => self.by_id(topic.topic_id),
-            });
+            if !topic.topic_id.is_zero() {
+                answers.push(self.by_id(topic.topic_id));
+            } else if let Some(name) = name {
+                answers.push(self.by_name(name));
+            }
         }
         answers
     }

@@ -73,6 +73,20 @@ fn metadata_creates_a_missing_topic_only_if_the_client_allows_it() {
 }
 
 #[test]
+fn metadata_ignores_a_topic_with_neither_a_name_nor_an_id() {
+    let node = Node::start();
+    let mut client = node.client();
+    client.create_topic("t", 1);
+    let nothing = MetadataRequestTopic { name: None, ..Default::default() };
+    let alone = client.ok(&MetadataRequest { topics: Some(vec![nothing.clone()]), ..Default::default() });
+    assert_eq!((alone.brokers.len(), alone.topics.len()), (1, 0));
+    let mut mixed = metadata("t");
+    mixed.topics.as_mut().unwrap().push(nothing);
+    let topics = client.ok(&mixed).topics;
+    assert_eq!(topics.iter().map(|topic| topic.name.as_deref()).collect::<Vec<_>>(), [Some("t")]);
+}
+
+#[test]
 fn an_added_partition_accepts_records() {
     let node = Node::start();
     let mut client = node.client();

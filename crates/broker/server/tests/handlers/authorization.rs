@@ -11,6 +11,7 @@ macro_rules! new {
 mod balancing;
 mod case;
 mod cases;
+mod denials;
 mod fixture;
 mod history;
 mod on_behalf;

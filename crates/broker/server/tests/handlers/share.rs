@@ -181,6 +181,27 @@ fn a_fetch_reports_unknown_topics_and_partitions() {
 }
 
 #[test]
+fn an_invalid_fetch_opens_no_session() {
+    let (_node, mut client, topic) = start();
+    join(&mut client, &topic);
+    let negative = ShareFetchRequest { max_records: -1, ..fetch(topic.id, 0) };
+    assert_eq!(client.error(&negative), ErrorCode::InvalidRequest);
+    let unknown_mode = ShareFetchRequest { share_acquire_mode: 2, ..fetch(topic.id, 0) };
+    assert_eq!(client.error(&unknown_mode), ErrorCode::InvalidRequest);
+    assert_eq!(client.error(&accept(&topic, 0, 0)), ErrorCode::ShareSessionNotFound);
+}
+
+#[test]
+fn a_dead_letter_topic_needs_a_valid_name() {
+    let (_node, mut client, _) = start();
+    let mut set = |name| client.error(&Resource::Group.set(GROUP, "errors.deadletterqueue.topic.name", name));
+    assert_eq!(
+        ["dlq.a b", "..", "dlq.g", ""].map(&mut set),
+        [ErrorCode::InvalidConfig, ErrorCode::InvalidConfig, ErrorCode::None, ErrorCode::None]
+    );
+}
+
+#[test]
 fn delivery_starts_at_an_altered_offset() {
     let (_node, mut client, topic) = start();
     assert_eq!(client.error(&alter_offsets("missing", 2)), ErrorCode::UnknownTopicOrPartition);

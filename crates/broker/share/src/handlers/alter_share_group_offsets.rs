@@ -52,8 +52,12 @@ pub(super) async fn handle(
         Err(ApiError::new(ErrorCode::UnknownTopicOrPartition, message))
     };
     let refused = || Err(ErrorCode::TopicAuthorizationFailed.into());
-    let done = topics.into_iter().map(|topic| answered(&image, topic, &outcomes, &unknown));
-    let denied = denied.into_iter().map(|topic| answered(&image, topic, &Outcomes::new(), &refused));
+    let done = topics.into_iter().map(|topic| {
+        let topic_id = image.topic(&topic.topic_name).map_or_default(|known| known.id);
+        answered(topic, topic_id, &outcomes, &unknown)
+    });
+    // An id would reveal that the topic exists.
+    let denied = denied.into_iter().map(|topic| answered(topic, Uuid::ZERO, &Outcomes::new(), &refused));
     AlterShareGroupOffsetsResponse {
         responses: done.chain(denied).collect(),
         ..AlterShareGroupOffsetsResponse::default()
@@ -81,12 +85,11 @@ fn has_partition(topic: &TopicImage, partition: i32) -> bool {
 }
 
 fn answered(
-    image: &MetadataImage,
     topic: AlterShareGroupOffsetsRequestTopic,
+    topic_id: Uuid,
     outcomes: &Outcomes<()>,
     otherwise: &dyn Fn() -> Result<(), ApiError>,
 ) -> AlterShareGroupOffsetsResponseTopic {
-    let topic_id = image.topic(&topic.topic_name).map_or_default(|known| known.id);
     let partitions = topic.partitions.iter().map(|partition| {
         let outcome = outcomes.get(&(topic_id, partition.partition_index)).cloned().unwrap_or_else(otherwise);
         let (error_code, error_message) = match outcome {

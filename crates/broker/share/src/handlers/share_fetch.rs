@@ -36,6 +36,7 @@ use scan::PendingFetch;
 use crate::Context;
 
 pub(super) const VERSIONS: RangeInclusive<i16> = 1..=2;
+const BATCH_OPTIMIZED_MODE: i8 = 0;
 const RECORD_LIMIT_MODE: i8 = 1;
 
 pub(super) fn handle(context: Context, input: Decoder) -> protocol::wire::Result<Reply> {
@@ -94,6 +95,10 @@ fn begin(
     stage: Stage,
 ) -> Result<Membership, ErrorCode> {
     let ids = share_members::ids(context, request.group_id.as_ref(), request.member_id.as_ref())?;
+    let is_known_mode = matches!(request.share_acquire_mode, BATCH_OPTIMIZED_MODE | RECORD_LIMIT_MODE);
+    if !is_known_mode || request.max_records < 0 {
+        return Err(ErrorCode::InvalidRequest);
+    }
     let limits = [request.max_bytes, request.min_bytes, request.max_records, request.max_wait_ms];
     if request.is_renew_ack && limits != [0; 4] {
         return Err(ErrorCode::InvalidRequest);

@@ -98,6 +98,20 @@ impl Topic {
     }
 }
 
+impl Resource {
+    /// Builds the request that sets a dynamic configuration key of the resource `name`.
+    pub(crate) fn set(self, name: &str, key: &str, value: &str) -> IncrementalAlterConfigsRequest {
+        let config = AlterableConfig { name: key.into(), value: Some(value.into()), ..Default::default() };
+        let resources = vec![AlterConfigsResource {
+            resource_type: self as i8,
+            resource_name: name.into(),
+            configs: vec![config],
+            ..Default::default()
+        }];
+        IncrementalAlterConfigsRequest { resources, ..Default::default() }
+    }
+}
+
 impl Client {
     /// Creates a topic, and waits until the node leads its first partition.
     pub(crate) fn create_topic(&mut self, name: &str, num_partitions: i32) -> Topic {
@@ -155,14 +169,7 @@ impl Client {
 
     /// Sets a dynamic configuration key, and waits until the node describes the new value.
     pub(crate) fn set_config(&mut self, resource: (Resource, &str), key: &str, value: &str) {
-        let config = AlterableConfig { name: key.into(), value: Some(value.into()), ..Default::default() };
-        let resources = vec![AlterConfigsResource {
-            resource_type: resource.0 as i8,
-            resource_name: resource.1.into(),
-            configs: vec![config],
-            ..Default::default()
-        }];
-        self.ok(&IncrementalAlterConfigsRequest { resources, ..Default::default() });
+        self.ok(&resource.0.set(resource.1, key, value));
         poll(|| self.config(resource, key), |described| described.as_ref().is_some_and(|it| it.0 == value));
     }
 
