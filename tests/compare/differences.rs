@@ -145,6 +145,30 @@ pub(super) const INTENTIONAL: &[(&str, &str, &str, &str)] = &[
     ),
     ("EndTxn", "a commit after an abort of nothing", "error_code", "as above"),
     (
+        "EndTxn",
+        "a commit of nothing",
+        "",
+        "an empty transaction can be committed, as in later releases (KAFKA-21181)",
+    ),
+    (
+        "Metadata",
+        "by the zero id",
+        "",
+        "a topic with neither a name nor an ID is ignored, as in later releases (KAFKA-21786)",
+    ),
+    (
+        "StreamsGroupHeartbeat",
+        "another topology",
+        "error_",
+        "another topology with the same epoch gets STREAMS_INVALID_TOPOLOGY_EPOCH, as in later releases (KAFKA-21370)",
+    ),
+    (
+        "StreamsGroupDescribe",
+        "one task given up",
+        "groups.members.assignment.active_tasks",
+        "a member is described with the tasks that it has yet to revoke, as in later releases (KAFKA-21182)",
+    ),
+    (
         "DescribeConfigs",
         "",
         "results.configs.documentation",

@@ -40,12 +40,15 @@ pub(super) fn cases(pair: &mut Pair) {
     find(pair);
     load(pair);
     initialisations(pair);
-    unknown_producers(pair);
+    let known = initialise(pair, "known");
+    unknown_producers(pair, &known);
     lifecycles(pair);
     lifecycles_with_epochs(pair);
     fences(pair);
     batches(pair);
     lists(pair);
+    // Last, because only Ottla's producer gets a new epoch.
+    pair.ask("a commit of nothing", END_WITH_EPOCH, |side| end(side, &known, true));
 }
 
 fn find(pair: &mut Pair) {
@@ -116,8 +119,7 @@ fn initialisations(pair: &mut Pair) {
 }
 
 /// Requests from unknown producers and from producers with a wrong identity.
-fn unknown_producers(pair: &mut Pair) {
-    let known = initialise(pair, "known");
+fn unknown_producers(pair: &mut Pair, known: &Producer) {
     let with = |name: &str, id, epoch| Producer {
         transactional_id: name.to_owned(),
         id,
@@ -133,7 +135,8 @@ fn unknown_producers(pair: &mut Pair) {
     ] {
         ask_everything(pair, what, &producer);
     }
-    ask_ends(pair, "without a transaction", &known, false);
+    // The newest version would end an empty transaction.
+    ask_ends(pair, "without a transaction", known, END);
 }
 
 /// Sends all of a producer's transactional requests, in every version.
@@ -150,17 +153,14 @@ fn ask_everything(pair: &mut Pair, what: &str, producer: &Producer) {
         }
     }
     pair.ask_all(what, |side, _| add_offsets(side, producer, "g"));
-    ask_ends(pair, what, producer, true);
+    ask_ends(pair, what, producer, END_WITH_EPOCH);
 }
 
-fn ask_ends(pair: &mut Pair, what: &str, producer: &Producer, with_abort_of_5: bool) {
-    for version in 0..=END_WITH_EPOCH {
+fn ask_ends(pair: &mut Pair, what: &str, producer: &Producer, version_max: i16) {
+    for version in 0..=version_max {
         for committed in [true, false] {
-            // In the newest version, an abort would end a transaction that has not begun.
-            if version < END_WITH_EPOCH || committed || with_abort_of_5 {
-                let what = format!("{what}, commit {committed}");
-                pair.ask(&what, version, |side| end(side, producer, committed));
-            }
+            let what = format!("{what}, commit {committed}");
+            pair.ask(&what, version, |side| end(side, producer, committed));
         }
     }
 }
@@ -201,7 +201,6 @@ fn lifecycles(pair: &mut Pair) {
 fn lifecycles_with_epochs(pair: &mut Pair) {
     for committed in [true, false] {
         let mut producer = initialise(pair, &format!("epochs-{committed}"));
-        pair.ask("a commit of nothing", END_WITH_EPOCH, |side| end(side, &producer, true));
         let before = producer.clone();
         end_and_learn(pair, "an abort of nothing", &mut producer, false);
         pair.ask("an abort of nothing again", END_WITH_EPOCH, |side| end(side, &before, false));
@@ -219,7 +218,6 @@ fn lifecycles_with_epochs(pair: &mut Pair) {
                 let what = format!("the end again, commit {again} after commit {committed}");
                 pair.ask(&what, END_WITH_EPOCH, |side| end(side, &before, again));
             }
-            pair.ask("a commit of nothing more", END_WITH_EPOCH, |side| end(side, &producer, true));
             ask_everything_of_fenced(pair, &before);
         }
     }
