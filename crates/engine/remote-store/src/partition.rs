@@ -3,7 +3,7 @@
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 
-use model::{Offset, Uuid};
+use model::{LeaderEpoch, Offset, Uuid};
 use storage::epoch_cache::{EpochStart, LeaderEpochCache};
 
 use crate::metadata_record::{PartitionDeleteState, RemoteEvent, SegmentUpdate};
@@ -102,6 +102,12 @@ impl RemotePartition {
         self.segments.values().filter(|it| it.state == SegmentState::CopyFinished)
     }
 
+    /// Returns the last leader epoch and the end offset of the finished copy with the newest records.
+    #[must_use]
+    pub fn newest_end(&self) -> Option<(LeaderEpoch, Offset)> {
+        self.finished().filter_map(|it| Some((it.leader_epochs.last()?.epoch, it.end_offset()))).max()
+    }
+
     /// Returns whether there is no segment in any state.
     #[must_use]
     pub fn is_empty(&self) -> bool {
@@ -120,11 +126,17 @@ impl RemotePartition {
         self.sorted(is_left)
     }
 
-    /// Returns the finished copies that `log`, built with `epochs`, does not read: another leader copied the
-    /// same records, or the copied records are no longer part of the log. Only the leader may delete them,
-    /// since another broker's epochs may be stale.
+    /// Returns the finished copies that `log`, built with `epochs`, does not read, because another leader copied the same records or
+    /// they lie below `log_start_offset`. Only the leader may delete them, since another broker's epochs may be stale.
+    ///
+    /// A copy of records that the log has lost is not superseded by the records that reuse its offsets. It may be their only copy.
     #[must_use]
-    pub fn superseded(&self, log: &RemoteLog, epochs: &LeaderEpochCache) -> Vec<Arc<RemoteSegment>> {
+    pub fn superseded(
+        &self,
+        log: &RemoteLog,
+        epochs: &LeaderEpochCache,
+        log_start_offset: Offset,
+    ) -> Vec<Arc<RemoteSegment>> {
         let Some(latest) = epochs.latest() else { return Vec::new() };
         // The usual case: each piece is of a different segment, so the log reads them all.
         if self.finished().count() == log.pieces().len() {
@@ -133,8 +145,15 @@ impl RemotePartition {
         let read: HashSet<Uuid> = log.pieces().iter().map(|piece| piece.segment.id).collect();
         // A segment from a later epoch means that this leader was deposed and does not know it yet.
         let is_older = |epochs: &[EpochStart]| epochs.last().is_some_and(|last| last.epoch <= latest);
+        let is_abandoned = |it: &RemoteSegment| {
+            it.end_offset() > log_start_offset
+                && it.leader_epochs.last().map(|last| last.epoch) != epochs.epoch_for_offset(it.last_offset)
+        };
         self.sorted(|it| {
-            it.state == SegmentState::CopyFinished && is_older(&it.leader_epochs) && !read.contains(&it.id)
+            it.state == SegmentState::CopyFinished
+                && is_older(&it.leader_epochs)
+                && !read.contains(&it.id)
+                && !is_abandoned(it)
         })
     }
 

@@ -38,7 +38,8 @@ impl LeaderPass<'_> {
         let leftovers = self.tiering.remote_state.with(key_of(self.partition), |remote_state| {
             let mut found = remote_state.unfinished(|_| false);
             found.retain(|segment| can_spare(segment) && !is_next(segment));
-            let superseded = remote_state.superseded(&log, &view.epochs).into_iter();
+            let superseded =
+                remote_state.superseded(&log, &view.epochs, view.offsets.log_start_offset).into_iter();
             found
                 .extend(superseded.filter(|segment| is_covered_by_other_copies(segment, &log, view.offsets)));
             found.retain(|segment| is_abandoned(segment));

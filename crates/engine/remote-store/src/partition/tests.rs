@@ -80,7 +80,7 @@ fn uploads_in_progress_do_not_count_as_failed() {
 }
 
 #[test]
-fn duplicate_or_diverged_upload_is_superseded() {
+fn a_duplicate_is_superseded_and_a_diverged_upload_only_below_the_log_start() {
     let mut partition = RemotePartition::default();
     // Segments 1 and 2 are identical; 3 has epoch 0 where the log has epoch 1; 4 comes from a newer leader.
     let mut segments = [segment(1, 0, 10), segment(2, 0, 10), segment(3, 10, 20), segment(4, 10, 20)];
@@ -91,7 +91,9 @@ fn duplicate_or_diverged_upload_is_superseded() {
     let epochs = epochs(&[(0, 0), (1, 10)]);
     let log = partition.log(&epochs);
     assert_eq!((log.pieces().len(), log.end_offset()), (1, Some(Offset(10))));
-    assert_eq!(ids(&partition.superseded(&log, &epochs)), [2, 3]);
+    assert_eq!(ids(&partition.superseded(&log, &epochs, Offset(19))), [2]);
+    assert_eq!(ids(&partition.superseded(&log, &epochs, Offset(20))), [2, 3]);
+    assert_eq!(partition.newest_end(), Some((LeaderEpoch(2), Offset(20))));
     assert_eq!(partition.copied_end(&epochs), Some(Offset(10)));
 }
 
@@ -157,6 +159,6 @@ fn a_duplicate_is_found_among_very_many_segments() {
         let segment = RemoteSegment { id: Uuid::from_u128(id), ..segment(0, start, start + 1) };
         partition.replay(&RemoteEvent::Segment(segment)).unwrap();
     }
-    let superseded = partition.superseded(&partition.log(&epochs), &epochs);
+    let superseded = partition.superseded(&partition.log(&epochs), &epochs, Offset(0));
     assert_eq!(superseded.iter().map(|it| it.start_offset).collect::<Vec<_>>(), [Offset(7)]);
 }
