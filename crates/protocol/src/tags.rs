@@ -79,6 +79,7 @@ macro_rules! tags {
             pub const $name: Tag<$type> = Tag { number: $number, value: PhantomData };
         )*
         #[deny(unreachable_patterns)]
+        #[allow(clippy::manual_range_patterns, reason = "the numbers may be consecutive")]
         const _: bool = matches!(0, -1 $(| $number)*);
     )*};
 }
@@ -188,6 +189,8 @@ tags! {
     "ElectLeaders" {
         /// The partitions in the request, and the outcomes of their unclean elections in the response.
         ELECTION_PREVIEWS = 20_000: ElectionPreviews;
+        /// An unclean election may choose a log that lacks records which are in remote storage.
+        ABANDON_REMOTE = 20_001: ();
     }
     "AlterPartitionReassignments" {
         /// The rate limit of the moves, in bytes per second.
@@ -225,6 +228,10 @@ tags! {
     }
     "an entry of [`LOG_ENDS`]" {
         LOG_START = 0: Offset;
+        /// The leader epoch of the newest record in remote storage, and the offset after it.
+        REMOTE_END = 1: (i32, Offset);
+        /// The log is tiered, and the broker has failed to learn what remote storage holds.
+        REMOTE_END_UNKNOWN = 2: ();
     }
     "Balancing" {
         /// A broker's capacity in bytes, and the size of each of its replicas.

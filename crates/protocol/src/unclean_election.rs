@@ -58,6 +58,7 @@ pub struct ElectionPreview {
     /// The error that the election would return.
     #[kafka(versions = "0+")]
     pub error_code: i16,
+    /// Without an error, the reason why the election needs `tags::ABANDON_REMOTE`, if it does.
     #[kafka(versions = "0+", nullable = "0+")]
     pub error_message: Option<Str>,
     /// The broker that would lead, or -1 after an error.

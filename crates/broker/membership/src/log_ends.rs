@@ -2,7 +2,10 @@
 //! the report are tagged fields of the heartbeats.
 
 use std::sync::Arc;
+use std::time::Duration;
 
+use controller::RemoteEnd;
+use futures_util::future::join_all;
 use model::{BrokerEpoch, BrokerId};
 use network::file_work;
 use node::{Node, clock};
@@ -10,7 +13,12 @@ use parking_lot::Mutex;
 use protocol::UnknownTags;
 use protocol::tags;
 use protocol::unclean_election::{LogEnd, LogEnds};
+use replication::Partition;
 use tokio::sync::Notify;
+use tokio::time::{Instant, sleep_until, timeout_at};
+
+/// Time to learn the end of remote storage. The controller asks again for an unknown one.
+const REMOTE_END_TIMEOUT: Duration = Duration::from_secs(2);
 
 #[derive(Debug)]
 pub(crate) struct LogEndReporter {
@@ -66,12 +74,39 @@ impl LogEndReporter {
             let (node, wanted) = (Arc::clone(&self.node), std::mem::take(&mut *self.wanted.lock()));
             let measure_all = move || wanted.into_iter().filter_map(|log| measure(&node, log)).collect();
             let measured: Vec<LogEnd> = file_work::run(measure_all).await;
-            if !measured.is_empty() {
-                *self.measured.lock() = measured;
-                request_heartbeat();
-            }
+            let report = |logs: Vec<LogEnd>| {
+                if !logs.is_empty() {
+                    self.measured.lock().extend(logs);
+                    request_heartbeat();
+                }
+            };
+            // The others do not wait, because the tiered ones may depend on an election in `__remote_log_metadata`.
+            let (tiered, others): (Vec<_>, Vec<_>) =
+                measured.into_iter().partition(|log| tiered_partition(&self.node, log).is_some());
+            report(others);
+            report(join_all(tiered.into_iter().map(|log| add_remote_end(&self.node, log))).await);
         }
     }
+}
+
+fn tiered_partition(node: &Node, log: &LogEnd) -> Option<Arc<Partition>> {
+    let topic = node.replicas.topic_by_id(log.topic_id)?;
+    topic.partition(log.partition).filter(|_| topic.config().tiered.is_some())
+}
+
+async fn add_remote_end(node: &Node, log: LogEnd) -> LogEnd {
+    let Some((remote, partition)) = node.reader.remote_tier().zip(tiered_partition(node, &log)) else {
+        return log;
+    };
+    let deadline = Instant::now() + REMOTE_END_TIMEOUT;
+    let end = if let Ok(Ok(end)) = timeout_at(deadline, remote.remote_end(&partition)).await {
+        end.map_or(RemoteEnd::Empty, |(epoch, offset)| RemoteEnd::At(epoch, offset))
+    } else {
+        // The response to this report asks again at once.
+        sleep_until(deadline).await;
+        RemoteEnd::Unknown
+    };
+    controller::with_remote_end(log, end)
 }
 
 /// Opens the log and fills in its end. A log that cannot be opened is not reported; its replica goes offline instead.

@@ -27,6 +27,13 @@ pub trait RemoteTier: fmt::Debug + Send + Sync {
         start: Offset,
     ) -> BoxFuture<'a, Result<Option<TimestampOffset>, String>>;
 
+    /// Returns the leader epoch of the partition's newest record in remote storage and the offset after it, or `None` if there is no
+    /// record. Needs neither the local log nor the store, but `__remote_log_metadata`.
+    fn remote_end<'a>(
+        &'a self,
+        partition: &'a Partition,
+    ) -> BoxFuture<'a, Result<Option<(LeaderEpoch, Offset)>, ApiError>>;
+
     /// Fails if the topic still has segments from an earlier time when its remote storage was enabled.
     fn check_can_enable<'a>(&'a self, topic: &'a TopicImage) -> BoxFuture<'a, Result<(), ApiError>>;
 }

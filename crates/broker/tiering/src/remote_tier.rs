@@ -2,9 +2,9 @@
 
 use futures_util::future::BoxFuture;
 use metadata::TopicImage;
-use model::{ApiError, ErrorCode, Offset};
+use model::{ApiError, ErrorCode, LeaderEpoch, Offset};
 use node::reader::RemoteTier;
-use remote_store::RemoteError;
+use remote_store::{RemoteError, RemotePartition};
 use replication::Partition;
 use storage::TimestampOffset;
 
@@ -20,6 +20,22 @@ impl RemoteTier for Tiering {
         Box::pin(
             async move { self.search(partition, timestamp, start).await.map_err(|error| error.to_string()) },
         )
+    }
+
+    fn remote_end<'a>(
+        &'a self,
+        partition: &'a Partition,
+    ) -> BoxFuture<'a, Result<Option<(LeaderEpoch, Offset)>, ApiError>> {
+        Box::pin(async move {
+            let node = self.node.upgrade().ok_or(ErrorCode::BrokerNotAvailable)?;
+            let replayed = self.catch_up(&node, &id_of(partition)).await?;
+            let end = self.remote_state.with(key_of(partition), RemotePartition::newest_end);
+            if self.position.is_still_valid(replayed) {
+                Ok(end)
+            } else {
+                Err(ErrorCode::OffsetNotAvailable.into())
+            }
+        })
     }
 
     fn check_can_enable<'a>(&'a self, topic: &'a TopicImage) -> BoxFuture<'a, Result<(), ApiError>> {

@@ -10,6 +10,7 @@ use protocol::messages::elect_leaders::{ElectLeadersRequest, TopicPartitions};
 use protocol::messages::list_partition_reassignments::{
     ListPartitionReassignmentsRequest, ListPartitionReassignmentsTopics, OngoingTopicReassignment,
 };
+use protocol::tags;
 
 use super::balancing::Throttle;
 use super::fan_out::{PARTITIONS_PER_REQUEST, add_batch, by_topic};
@@ -171,12 +172,30 @@ pub async fn elect(
     partitions: Option<&[(String, i32)]>,
     unclean: bool,
 ) -> Result<Answers<()>, ClientError> {
-    let answers = elect_leaders(cluster, partitions, unclean, TIMEOUT_MS).await?.into_iter();
-    let answers = answers.map(|((topic, index), answer)| {
+    Ok(by_name(elect_leaders(cluster, partitions, unclean, TIMEOUT_MS).await?))
+}
+
+/// Like an unclean [`elect`], but also elects a replica whose log lacks records that are in remote storage. Those are then lost.
+/// Ottla otherwise refuses that; Apache Kafka does not.
+///
+/// # Errors
+/// The controller rejects the whole request.
+pub async fn elect_abandoning_remote(
+    cluster: &Cluster,
+    partitions: Option<&[(String, i32)]>,
+) -> Result<Answers<()>, ClientError> {
+    let mut request =
+        ElectLeadersRequest { election_type: 1, timeout_ms: TIMEOUT_MS, ..ElectLeadersRequest::default() };
+    request.unknown_tags.set(tags::ABANDON_REMOTE, &());
+    Ok(by_name(elect_in_batches(cluster, partitions, &request).await?))
+}
+
+fn by_name(answers: PartitionAnswers<()>) -> Answers<()> {
+    let answers = answers.into_iter().map(|((topic, index), answer)| {
         let is_done = answer.as_ref().err().and_then(ClientError::code) == Some(ErrorCode::ElectionNotNeeded);
         (format!("{topic}-{index}"), if is_done { Ok(()) } else { answer })
     });
-    Ok(answers.collect())
+    answers.collect()
 }
 
 /// Like [`elect`], but reports `ELECTION_NOT_NEEDED` for a partition that needs no election.
@@ -189,12 +208,25 @@ pub async fn elect_leaders(
     unclean: bool,
     timeout_ms: i32,
 ) -> Result<PartitionAnswers<()>, ClientError> {
+    let request = ElectLeadersRequest {
+        election_type: i8::from(unclean),
+        timeout_ms,
+        ..ElectLeadersRequest::default()
+    };
+    elect_in_batches(cluster, partitions, &request).await
+}
+
+async fn elect_in_batches(
+    cluster: &Cluster,
+    partitions: Option<&[(String, i32)]>,
+    template: &ElectLeadersRequest,
+) -> Result<PartitionAnswers<()>, ClientError> {
     let Some(many) = partitions.filter(|partitions| partitions.len() > PARTITIONS_PER_REQUEST) else {
-        return elect_batch(cluster, partitions, unclean, timeout_ms).await;
+        return elect_batch(cluster, partitions, template).await;
     };
     let mut answers = Vec::with_capacity(many.len());
     for batch in many.chunks(PARTITIONS_PER_REQUEST) {
-        let elected = elect_batch(cluster, Some(batch), unclean, timeout_ms).await;
+        let elected = elect_batch(cluster, Some(batch), template).await;
         add_batch(&mut answers, elected, batch.iter().cloned())?;
     }
     Ok(answers)
@@ -203,8 +235,7 @@ pub async fn elect_leaders(
 async fn elect_batch(
     cluster: &Cluster,
     partitions: Option<&[(String, i32)]>,
-    unclean: bool,
-    timeout_ms: i32,
+    template: &ElectLeadersRequest,
 ) -> Result<PartitionAnswers<()>, ClientError> {
     let topic = |(name, partitions): (&str, _)| TopicPartitions {
         topic: name.into(),
@@ -212,10 +243,8 @@ async fn elect_batch(
         ..TopicPartitions::default()
     };
     let request = ElectLeadersRequest {
-        election_type: i8::from(unclean),
         topic_partitions: partitions.map(|partitions| indexes_by_topic(partitions).map(topic).collect()),
-        timeout_ms,
-        ..ElectLeadersRequest::default()
+        ..template.clone()
     };
     let response = cluster.send_to_controller(&request).await?;
     ClientError::check(response.error_code, None, || "the election".to_owned())?;

@@ -68,7 +68,7 @@ pub use export::{Compatibility, ExportError, MetadataExport};
 pub use fencing::BrokerHeartbeat;
 pub use join_marker::{JOIN_MARKER, write_join_marker};
 pub use limits::ENTRIES_MAX;
-pub use log_survey::with_log_start;
+pub use log_survey::{RemoteEnd, with_log_start, with_remote_end};
 pub use measured::{ControllerStats, RecentDurations};
 pub use placement::accepts_replicas;
 pub use published::ImagePublisher;

@@ -9,11 +9,14 @@
 //! The reports travel with heartbeats, because a dedicated controller may have neither a route nor credentials to broker listeners.
 //! A report is valid for one broker process and one partition epoch: without a leader, nothing else changes a log's end.
 //!
+//! The reports of a tiered partition also tell where its remote storage ends. A leader whose log ends earlier would abandon the records
+//! there, so such an election needs an operator's explicit consent; see [`RemoteLoss`].
+//!
 //! Pure. The state is soft: a new active controller asks again.
 
 use std::collections::BTreeMap;
 
-use metadata::{MetadataImage, PartitionImage};
+use metadata::{ConfigResource, MetadataImage, PartitionImage};
 use model::{BrokerEpoch, BrokerId, LeaderEpoch, Offset, Uuid};
 use protocol::tags;
 use protocol::unclean_election::{LogEnd, PARTITIONS_MAX, ReplicaLog};
@@ -26,6 +29,9 @@ use crate::replica_evidence::{is_locating_log, is_log_short};
 pub(crate) const OFFLINE_GRACE_MS: i64 = 5_000;
 /// Time that an election waits for a running broker's report. The broker may have to find or recover the log first.
 pub(crate) const REPORT_TIMEOUT_MS: i64 = 5 * 60 * 1000;
+
+/// A topic setting without a broker default.
+pub(crate) const REMOTE_STORAGE_ENABLE: &str = "remote.storage.enable";
 
 /// The leader epoch of a log's last record, and its end offset. A greater one has more committed records.
 type Position = (i32, i64);
@@ -46,6 +52,27 @@ pub(crate) enum Choice {
     /// This broker may have the longest log, and is still awaited.
     Awaiting(BrokerId),
     NoCandidate,
+}
+
+/// The reason why electing a replica may abandon records in remote storage.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum RemoteLoss {
+    /// Its log lacks some of the records below this offset, at which remote storage ends.
+    LacksRecordsBelow(i64),
+    /// Its disk was replaced.
+    EmptyLog,
+    /// It has not reported its log, or no replica has reported the end of remote storage.
+    Unknown,
+}
+
+/// A broker's knowledge of a partition's remote storage.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum RemoteEnd {
+    Unknown,
+    /// It has no records, the topic is not tiered, or the broker's release does not report it.
+    Empty,
+    /// The leader epoch of its newest record, and the offset after that.
+    At(LeaderEpoch, Offset),
 }
 
 /// The log ends of partitions that need an unclean election.
@@ -72,6 +99,7 @@ struct Candidate {
     position: Option<Position>,
     /// Earlier releases do not report it.
     log_start: Option<i64>,
+    remote_end: RemoteEnd,
 }
 
 /// Adds the log start offset to a broker's report.
@@ -79,6 +107,25 @@ struct Candidate {
 pub fn with_log_start(mut report: LogEnd, start: Offset) -> LogEnd {
     report.unknown_tags.set(tags::LOG_START, &start);
     report
+}
+
+/// Adds the end of remote storage to a broker's report.
+#[must_use]
+pub fn with_remote_end(mut report: LogEnd, end: RemoteEnd) -> LogEnd {
+    match end {
+        RemoteEnd::Unknown => report.unknown_tags.set(tags::REMOTE_END_UNKNOWN, &()),
+        RemoteEnd::Empty => {}
+        RemoteEnd::At(epoch, offset) => report.unknown_tags.set(tags::REMOTE_END, &(epoch.0, offset)),
+    }
+    report
+}
+
+fn remote_end(report: &LogEnd) -> RemoteEnd {
+    match report.unknown_tags.read(tags::REMOTE_END) {
+        Some((epoch, offset)) => RemoteEnd::At(LeaderEpoch(epoch), offset),
+        None if report.unknown_tags.has(tags::REMOTE_END_UNKNOWN) => RemoteEnd::Unknown,
+        None => RemoteEnd::Empty,
+    }
 }
 
 fn log_start(report: &LogEnd) -> Option<i64> {
@@ -149,6 +196,35 @@ impl LogSurvey {
         candidates.iter().min_by_key(rank).map_or(Choice::NoCandidate, |it| Choice::Leader(it.broker.0))
     }
 
+    /// Checks the `leader` that the last [`Self::choose`] for this partition returned against remote storage.
+    pub(crate) fn remote_loss(
+        &self,
+        image: &MetadataImage,
+        id: (Uuid, i32),
+        leader: BrokerId,
+    ) -> Option<RemoteLoss> {
+        if !is_tiered(image, id.0) {
+            return None;
+        }
+        let candidates = self.partitions.get(&id).map_or_default(|it| it.candidates.as_slice());
+        let Some(chosen) = candidates.iter().find(|it| it.broker.0 == leader) else {
+            return Some(RemoteLoss::EmptyLog);
+        };
+        match (chosen.position, candidates.iter().map(|it| it.remote_end).max()?) {
+            (None, _) if self.unsupported.get(&leader) == Some(&chosen.broker.1) => None,
+            (None, _) | (_, RemoteEnd::Unknown) => Some(RemoteLoss::Unknown),
+            (_, RemoteEnd::Empty) => None,
+            (Some((epoch, end)), RemoteEnd::At(LeaderEpoch(remote_epoch), Offset(remote_end))) => {
+                // A record of a later epoch shows that an earlier election has abandoned them already.
+                let is_short = epoch <= remote_epoch && end < remote_end;
+                let has_diverged = (0..remote_epoch).contains(&epoch);
+                let are_deleted = chosen.log_start >= Some(remote_end);
+                ((is_short || has_diverged) && !are_deleted)
+                    .then_some(RemoteLoss::LacksRecordsBelow(remote_end))
+            }
+        }
+    }
+
     /// Brings the partition's survey in line with the image, and returns its candidates.
     fn update(
         &mut self,
@@ -162,7 +238,13 @@ impl LogSurvey {
         let online = partition.replicas.iter().filter(|id| is_online(image, partition, **id));
         let candidate = |broker| {
             let same = known.iter().find(|it| it.broker == broker);
-            same.copied().unwrap_or(Candidate { broker, asked_at: now, position: None, log_start: None })
+            same.copied().unwrap_or(Candidate {
+                broker,
+                asked_at: now,
+                position: None,
+                log_start: None,
+                remote_end: RemoteEnd::Unknown,
+            })
         };
         let brokers = online.filter_map(|id| image.broker(*id));
         let candidates: Vec<_> = brokers.map(|broker| candidate((broker.id, broker.epoch))).collect();
@@ -192,11 +274,17 @@ impl LogSurvey {
             {
                 candidate.position = Some((report.last_epoch, report.end_offset));
                 candidate.log_start = log_start(report);
+                candidate.remote_end = remote_end(report);
             }
         }
         let is_missing = |it: &Candidate| it.broker == broker && it.position.is_none();
         let missing = self.partitions.iter().filter(|(_, survey)| survey.candidates.iter().any(is_missing));
-        let wanted = missing.map(|(&(topic_id, partition), survey)| LogEnd {
+        // These come last, because the partition that lists the remote segments may need an election first.
+        let is_partial = |it: &Candidate| {
+            it.broker == broker && it.position.is_some() && it.remote_end == RemoteEnd::Unknown
+        };
+        let partial = self.partitions.iter().filter(|(_, survey)| survey.candidates.iter().any(is_partial));
+        let wanted = missing.chain(partial).map(|(&(topic_id, partition), survey)| LogEnd {
             topic_id,
             partition,
             partition_epoch: survey.partition_epoch,
@@ -231,6 +319,13 @@ impl LogSurvey {
             partition.is_some_and(|partition| partition.partition_epoch == survey.partition_epoch)
         });
     }
+}
+
+fn is_tiered(image: &MetadataImage, topic_id: Uuid) -> bool {
+    let configs =
+        image.topic_by_id(topic_id).and_then(|topic| image.configs(&ConfigResource::topic(&*topic.name)));
+    let value = configs.and_then(|configs| configs.get(REMOTE_STORAGE_ENABLE));
+    value.is_some_and(|value| value.trim().eq_ignore_ascii_case("true"))
 }
 
 fn was_in_sync(partition: &PartitionImage, id: BrokerId) -> bool {

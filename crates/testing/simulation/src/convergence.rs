@@ -65,7 +65,7 @@ pub(crate) async fn elect_missing_leaders(world: &World) -> Result<(), String> {
     if !is_needed {
         return Ok(());
     }
-    Err(format!("{:?}", partitions::elect(&world.client().cluster(), None, true).await))
+    Err(format!("{:?}", partitions::elect_abandoning_remote(&world.client().cluster(), None).await))
 }
 
 pub(crate) fn is_whole(partition: &Partition) -> bool {

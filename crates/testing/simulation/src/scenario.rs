@@ -122,7 +122,7 @@ async fn revive_partitions(world: Rc<World>) {
             }
         }
         if !to_elect.is_empty() {
-            drop(partitions::elect(&cluster, Some(&to_elect), true).await);
+            drop(partitions::elect_abandoning_remote(&cluster, Some(&to_elect)).await);
         }
         if lacks_files {
             world.nodes.iter().for_each(Node::kill);

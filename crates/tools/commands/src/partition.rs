@@ -112,6 +112,9 @@ pub(crate) struct ElectArgs {
     /// Elect the running replica with the longest log, even an out-of-sync one; --dry-run shows what would be lost
     #[arg(long, requires = "topics")]
     unclean: bool,
+    /// Elect it even if it lacks records that are in tiered storage, which are then lost
+    #[arg(long, requires = "unclean")]
+    abandon_remote_records: bool,
     #[command(flatten)]
     common: Common,
 }
@@ -282,7 +285,11 @@ async fn elect(session: &Session, args: &ElectArgs) -> Result<Outcome, Failure> 
         return Ok(outcome);
     }
     let wanted = Some(&wanted[..]).filter(|wanted| !wanted.is_empty());
-    let elected = partitions::elect(&session.cluster, wanted, args.unclean).await?;
+    let elected = if args.abandon_remote_records {
+        partitions::elect_abandoning_remote(&session.cluster, wanted).await?
+    } else {
+        partitions::elect(&session.cluster, wanted, args.unclean).await?
+    };
     if elected.is_empty() {
         outcome.done("no partition needs an election", json!({ "elected": false }));
     }

@@ -3,7 +3,8 @@
 //! Version 1 (KIP-460) adds unclean elections. A null partition list means all partitions; those that need no
 //! election are then omitted from the response. An unclean election waits for the brokers to report their log ends.
 //!
-//! A tagged field that Kafka does not have asks for a preview of unclean elections instead.
+//! A tagged field that Kafka does not have asks for a preview of unclean elections instead. Another consents to abandoning records in
+//! remote storage.
 
 use std::ops::RangeInclusive;
 
@@ -45,6 +46,7 @@ async fn elect(context: RequestContext, request: ElectLeadersRequest) -> ElectLe
     let are_all = named.is_none();
     let election = match request.election_type {
         0 => ElectionType::Preferred,
+        1 if request.unknown_tags.has(tags::ABANDON_REMOTE) => ElectionType::UncleanAbandoningRemote,
         1 => ElectionType::Unclean,
         other => return unknown_type(other, named),
     };

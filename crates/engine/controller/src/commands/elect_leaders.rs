@@ -8,7 +8,7 @@ use timebase::Monotonic;
 use super::elect_uncleanly;
 use crate::config_rules::ConfigRules;
 use crate::decision::Decision;
-use crate::log_survey::{Choice, LogSurvey, Trigger};
+use crate::log_survey::{Choice, LogSurvey, RemoteLoss, Trigger};
 use crate::partition_change::{Election, PartitionChange};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -17,6 +17,8 @@ pub enum ElectionType {
     Preferred,
     /// The online replica with the longest log, for a partition without a leader.
     Unclean,
+    /// The same, even if that log lacks records which are in remote storage.
+    UncleanAbandoningRemote,
 }
 
 /// Returns one result for each partition.
@@ -53,10 +55,16 @@ impl<'a> UncleanElection<'a> {
     pub(crate) fn decide(
         &mut self,
         rules: &dyn ConfigRules,
+        election: ElectionType,
         partitions: &[(String, i32)],
     ) -> Decision<Vec<Result<(), ApiError>>> {
         decide_each(partitions, |name, index| {
             let (topic, leader) = self.choose(name, index)?;
+            if election != ElectionType::UncleanAbandoningRemote
+                && let Some(loss) = self.survey.remote_loss(self.image, (topic.id, index), leader)
+            {
+                return Err(ApiError::new(ErrorCode::EligibleLeadersNotAvailable, objection(loss, leader)));
+            }
             elect_uncleanly::elect(self.image, rules, self.survey, (topic, index, leader))
                 .ok_or_else(no_candidate)
         })
@@ -67,7 +75,11 @@ impl<'a> UncleanElection<'a> {
         let mut preview =
             ElectionPreview { topic: name.into(), partition: index, ..ElectionPreview::default() };
         match self.choose(name, index) {
-            Ok((_, leader)) => preview.leader = leader.0,
+            Ok((topic, leader)) => {
+                let loss = self.survey.remote_loss(self.image, (topic.id, index), leader);
+                preview.leader = leader.0;
+                preview.error_message = loss.map(|loss| objection(loss, leader).into());
+            }
             Err(error) => {
                 preview.error_code = error.code.code();
                 preview.error_message = error.message.map(Into::into);
@@ -81,7 +93,13 @@ impl<'a> UncleanElection<'a> {
 
     /// Requests the partition's log ends, and returns whether the choice of a leader waits for one.
     pub(crate) fn is_undecided(&mut self, name: &str, index: i32) -> bool {
-        matches!(self.choice(name, index), Ok((_, Choice::Awaiting(_))))
+        match self.choice(name, index) {
+            Ok((_, Choice::Awaiting(_))) => true,
+            Ok((topic, Choice::Leader(leader))) => {
+                self.survey.remote_loss(self.image, (topic.id, index), leader) == Some(RemoteLoss::Unknown)
+            }
+            Ok((_, Choice::NoCandidate)) | Err(_) => false,
+        }
     }
 
     /// Requests the partition's log ends, and returns whether one is missing.
@@ -134,6 +152,23 @@ fn find<'a>(
     let partition = topic.partition(index);
     let partition = partition.ok_or_else(|| unknown(format!("No such partition as {name}-{index}")))?;
     Ok((topic, partition))
+}
+
+fn objection(loss: RemoteLoss, leader: BrokerId) -> String {
+    let problem = match loss {
+        RemoteLoss::LacksRecordsBelow(end) => format!(
+            "Remote storage has records up to offset {end}, and the log of broker {leader} lacks some. Start a replica that has them."
+        ),
+        RemoteLoss::EmptyLog => format!(
+            "Broker {leader} would start an empty log, without any of the records in remote storage. Start a replica that has its log."
+        ),
+        RemoteLoss::Unknown => format!(
+            "Broker {leader} has not compared its log with remote storage yet. Make sure that __remote_log_metadata has leaders, and try again."
+        ),
+    };
+    format!(
+        "{problem} To give those records up, run `ottla partition elect --unclean --abandon-remote-records`."
+    )
 }
 
 fn not_needed() -> ApiError {

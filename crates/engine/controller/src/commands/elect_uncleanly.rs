@@ -1,5 +1,5 @@
 //! Runs the unclean elections that need no operator: in topics with `unclean.leader.election.enable`, and in partitions whose
-//! awaited replicas are back while no replica is known to have all committed records.
+//! awaited replicas are back while no replica is known to have all committed records. None of them abandons records in remote storage.
 
 use metadata::{MetadataImage, MetadataRecord, TopicImage};
 use model::BrokerId;
@@ -43,6 +43,7 @@ pub(crate) fn choose<'a>(
             if is_allowed
                 && let Choice::Leader(leader) =
                     survey.choose(now, image, (topic.id, index), partition, Trigger::Automatic)
+                && survey.remote_loss(image, (topic.id, index), leader).is_none()
             {
                 chosen.push((&**topic, index, leader));
             }

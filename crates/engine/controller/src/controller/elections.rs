@@ -25,13 +25,13 @@ impl Controller {
         election: ElectionType,
         partitions: &[(String, i32)],
     ) -> Vec<Result<(), ApiError>> {
-        if election == ElectionType::Unclean {
+        if election != ElectionType::Preferred {
             self.wait_while(partitions, |election, name, index| election.is_undecided(name, index)).await;
         }
         self.in_batches(partitions, |image, batch| match election {
             ElectionType::Preferred => elect_leaders::preferred(image, self.rules(), batch),
-            ElectionType::Unclean => {
-                self.with_election(image, |election| election.decide(self.rules(), batch))
+            ElectionType::Unclean | ElectionType::UncleanAbandoningRemote => {
+                self.with_election(image, |unclean| unclean.decide(self.rules(), election, batch))
             }
         })
         .await

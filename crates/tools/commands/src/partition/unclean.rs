@@ -41,7 +41,7 @@ pub(super) async fn confirm(
     Ok(None)
 }
 
-/// Returns one line for the partition, and one for each replica that would not lead.
+/// Returns one line for the partition, one for each replica that would not lead, and one if records in remote storage are at stake.
 fn describe(preview: &ElectionPreview) -> Vec<String> {
     let name = format!("{}-{}", preview.topic, preview.partition);
     let Some(leader) = preview.replicas.iter().find(|log| log.broker_id == preview.leader) else {
@@ -58,7 +58,8 @@ fn describe(preview: &ElectionPreview) -> Vec<String> {
     };
     let others = preview.replicas.iter().filter(|log| log.broker_id != leader.broker_id);
     let others = others.map(|log| format!("  broker {}: {}", log.broker_id, loss(log, leader)));
-    std::iter::once(heading).chain(others).collect()
+    let objection = preview.error_message.as_deref().map(|message| format!("  {message}"));
+    std::iter::once(heading).chain(others).chain(objection).collect()
 }
 
 /// Describes what a replica loses when it follows `leader`.
@@ -98,6 +99,7 @@ fn item(preview: &ElectionPreview) -> Value {
     json!({
         "partition": format!("{}-{}", preview.topic, preview.partition),
         "leader": Some(preview.leader).filter(|id| *id >= 0),
+        "message": preview.error_message.as_deref(),
         "replicas": preview.replicas.iter().map(replica).collect::<Vec<_>>(),
     })
 }

@@ -1,15 +1,19 @@
 //! Unclean elections compare the logs of the replicas.
 
-use model::{BrokerId, ErrorCode, Offset, Uuid};
+use model::{BrokerId, ErrorCode, LeaderEpoch, Offset, Uuid};
 use protocol::records::metadata::partition_change_record::PartitionChangeRecord;
 use protocol::unclean_election::LogEnd;
 use timebase::Monotonic;
 
 use super::World;
-use crate::commands::elect_leaders::UncleanElection;
+use crate::commands::alter_configs::{self, ConfigChange, ConfigOperation};
+use crate::commands::elect_leaders::{ElectionType, UncleanElection};
 use crate::commands::elect_uncleanly;
 use crate::commands::reassign_partitions::{self, Reassignment};
-use crate::log_survey::{LogSurvey, OFFLINE_GRACE_MS, REPORT_TIMEOUT_MS, with_log_start};
+use crate::log_survey::{
+    LogSurvey, OFFLINE_GRACE_MS, REMOTE_STORAGE_ENABLE, REPORT_TIMEOUT_MS, RemoteEnd, with_log_start,
+    with_remote_end,
+};
 use crate::test_rules::TestRules;
 
 /// A broker, the epoch of its last record, and its end offset.
@@ -39,9 +43,23 @@ impl World {
     }
 
     fn force_at(&mut self, ms: i64, survey: &mut LogSurvey, intact: &[BrokerId]) -> Result<(), ErrorCode> {
+        self.request_at(ms, survey, intact, ElectionType::Unclean)
+    }
+
+    fn request_at(
+        &mut self,
+        ms: i64,
+        survey: &mut LogSurvey,
+        intact: &[BrokerId],
+        election: ElectionType,
+    ) -> Result<(), ErrorCode> {
         let partitions = [(self.image.topics().next().unwrap().name.to_string(), 0)];
         let mut results = self.run(|image| {
-            UncleanElection { image, now: Monotonic(ms), survey, intact }.decide(&TestRules, &partitions)
+            UncleanElection { image, now: Monotonic(ms), survey, intact }.decide(
+                &TestRules,
+                election,
+                &partitions,
+            )
         });
         results.remove(0).map_err(|error| error.code)
     }
@@ -244,4 +262,69 @@ fn the_longest_log_leads_once_the_last_leader_is_back_from_a_power_cut() {
     }
     world.elect_automatically(&[(1, 0, 90), (2, 0, 100)]);
     assert_eq!(world.state(), "2!/2 isr 2 elr  last ");
+}
+
+/// Like [`leaderless`], for a tiered topic that allows unclean elections. Only broker 1 is up.
+fn leaderless_tiered() -> (World, LogSurvey) {
+    let mut world = leaderless("unclean");
+    world.silent(&[2]);
+    let change = ConfigChange {
+        name: REMOTE_STORAGE_ENABLE.to_owned(),
+        operation: ConfigOperation::Set,
+        value: Some("true".to_owned()),
+    };
+    world.alter(alter_configs::incremental, "unclean", &[change]).unwrap();
+    let mut survey = LogSurvey::default();
+    assert_eq!(world.elect_at(0, &mut survey), 0);
+    (world, survey)
+}
+
+/// Reports broker 1's log, and returns whether the controller asks for it again.
+fn report_tiered(world: &World, survey: &mut LogSurvey, log: (i32, i64, i64), remote: RemoteEnd) -> bool {
+    let (last_epoch, start, end_offset) = log;
+    let broker = (BrokerId(1), world.epoch(1));
+    let report = LogEnd { last_epoch, end_offset, ..survey.exchange(broker, Some(&[])).remove(0) };
+    let report = with_remote_end(with_log_start(report, Offset(start)), remote);
+    !survey.exchange(broker, Some(&[report])).is_empty()
+}
+
+#[test]
+fn a_log_that_lacks_records_of_remote_storage_is_elected_only_with_consent() {
+    // The last epoch, start and end of the log. Remote storage ends at offset 100, in epoch 2.
+    for (log, needs_consent) in [
+        ((-1, 0, 0), true),
+        ((2, 0, 99), true),
+        ((1, 0, 120), true),
+        ((2, 0, 100), false),
+        ((3, 0, 50), false),
+        ((-1, 100, 100), false),
+    ] {
+        for is_automatic in [false, true] {
+            let (mut world, mut survey) = leaderless_tiered();
+            assert!(!report_tiered(&world, &mut survey, log, RemoteEnd::At(LeaderEpoch(2), Offset(100))));
+            let is_elected = if is_automatic {
+                world.elect_at(REPORT_TIMEOUT_MS, &mut survey) == 1
+            } else {
+                world.force_at(0, &mut survey, &[]).is_ok()
+            };
+            assert_eq!(is_elected, !needs_consent, "{log:?}");
+            if needs_consent {
+                world.request_at(0, &mut survey, &[], ElectionType::UncleanAbandoningRemote).unwrap();
+            }
+            assert_eq!(world.leader_id(), Some(1));
+        }
+    }
+}
+
+#[test]
+fn the_election_in_a_tiered_topic_waits_until_the_end_of_remote_storage_is_known() {
+    let (mut world, mut survey) = leaderless_tiered();
+    assert_eq!(world.elect_at(2 * REPORT_TIMEOUT_MS, &mut survey), 0);
+    assert!(report_tiered(&world, &mut survey, (0, 0, 10), RemoteEnd::Unknown));
+    assert_eq!(
+        world.force_at(2 * REPORT_TIMEOUT_MS, &mut survey, &[]),
+        Err(ErrorCode::EligibleLeadersNotAvailable)
+    );
+    assert!(!report_tiered(&world, &mut survey, (0, 0, 10), RemoteEnd::Empty));
+    assert_eq!(world.elect_at(2 * REPORT_TIMEOUT_MS, &mut survey), 1);
 }
