@@ -79,6 +79,7 @@ mod tiering {
     mod deletes;
     mod failover;
     mod fetch_waits;
+    mod lost_files;
     mod model;
     mod replicas;
     mod s3;

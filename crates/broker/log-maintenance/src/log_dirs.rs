@@ -5,6 +5,7 @@
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::time::Duration;
 
 use membership::Lifecycle;
 use model::Uuid;
@@ -13,6 +14,9 @@ use node::{Node, clock};
 use supervisor::Task;
 
 use crate::placements::Placements;
+
+/// Longest delay of the other checks by a leader that does not answer.
+const LEADER_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Tracks the directory state reported to the controller.
 #[derive(Debug, Default)]
@@ -49,12 +53,25 @@ impl LogDirMonitor {
             self.lifecycle.request_heartbeat();
         }
         if self.node.log_manager.has_unreadable() {
+            self.find_replacements().await;
             let (log_manager, replicas) =
                 (Arc::clone(&self.node.log_manager), Arc::clone(&self.node.replicas));
             let retry = move || log_manager.retry_unreadable(&*replicas, clock::now());
             drop(file_work::begin(Task::restarted("unreadable-logs"), retry).await);
         }
         self.placements.report_soon();
+    }
+
+    /// Lets the logs that only a leader can replace start over, if their leaders answer.
+    async fn find_replacements(&self) {
+        let awaiting = self.node.log_manager.logs_awaiting_replacement();
+        if awaiting.is_empty() {
+            return;
+        }
+        let ends = tokio::time::timeout(LEADER_TIMEOUT, self.node.end_offsets.get(awaiting)).await;
+        for (partition, _) in ends.into_iter().flatten().filter(|(_, end)| end.is_ok()) {
+            self.node.log_manager.allow_replacement(&partition);
+        }
     }
 
     /// Returns a fatal error if another process has since registered with this broker's id. The controller

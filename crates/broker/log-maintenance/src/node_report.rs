@@ -1,16 +1,21 @@
 //! The health checks that need a broker's internal state. Clients get the result through DescribeLogDirs.
 
 use findings::{Finding, NodeReport, checks};
+use model::TopicPartition;
 use node::clock;
+use storage::log_manager::OfflineLog;
 
 use crate::LogMaintenance;
 
 const DESCRIPTOR_PERCENT_MAX: u64 = 85;
+/// Further offline replicas are only counted.
+const OFFLINE_REPLICAS_MAX: usize = 20;
 
 impl LogMaintenance {
     /// Runs the local checks. Reads `/proc`, so it must not run on a thread that serves connections.
     pub(crate) fn node_report(&self) -> NodeReport {
         let mut findings = self.log_dir_findings();
+        findings.extend(self.offline_replica_findings());
         findings.extend(self.scrubbing.findings());
         findings.extend(self.node.duties.findings(self.node.node_id, clock::now()));
         findings.extend(self.node.failures.findings(self.node.node_id, clock::monotonic()));
@@ -39,6 +44,52 @@ impl LogMaintenance {
             }
         }
         findings
+    }
+
+    /// Gives the reason for each offline replica. An offline log directory is a finding of its own.
+    fn offline_replica_findings(&self) -> Vec<Finding> {
+        let id = self.node.node_id;
+        let mut logs = self.node.log_manager.offline_logs();
+        logs.extend(self.logs_on_missing_disks());
+        let describe = |OfflineLog { partition, reason, remedy }: &OfflineLog| {
+            let message = format!("The replica of {partition} on broker {id} is offline: {reason}");
+            let (first, rest) = remedy.split_at_checked(1).unwrap_or(("", remedy));
+            let remedy = format!("{}{rest}.", first.to_uppercase());
+            checks::REPLICA_OFFLINE.finding(self.subject(), message).with_remedy(remedy)
+        };
+        let mut findings: Vec<Finding> = logs.iter().take(OFFLINE_REPLICAS_MAX).map(describe).collect();
+        if logs.len() > findings.len() {
+            let message =
+                format!("Broker {id} has further offline replicas ({})", logs.len() - findings.len());
+            findings.push(checks::REPLICA_OFFLINE.finding(self.subject(), message));
+        }
+        findings
+    }
+
+    /// Returns the replicas that wait for their disk, because their partitions have no leader to fetch from.
+    fn logs_on_missing_disks(&self) -> Vec<OfflineLog> {
+        let log_manager = &self.node.log_manager;
+        if log_manager.dirs().iter().any(|dir| dir.is_offline()) {
+            return Vec::new();
+        }
+        let mut logs = Vec::new();
+        for topic in self.node.image().topics() {
+            for (index, replicas) in (0..).zip(&topic.partitions).filter(|(_, it)| it.leader.is_none()) {
+                let partition = TopicPartition { topic: topic.name.clone(), partition: index };
+                let dir = replicas.directory(self.node.node_id);
+                if let Some(dir) = dir.filter(|dir| !dir.is_reserved() && !log_manager.is_online(*dir))
+                    && !log_manager.has_log(&partition)
+                {
+                    logs.push(OfflineLog {
+                        partition,
+                        reason: format!("it was in the log directory with id {dir}, which the broker no longer has"),
+                        remedy: "mount that disk and restart the broker, or start another replica. If their data is lost, run \
+                                 `ottla partition elect TOPIC --unclean`".to_owned(),
+                    });
+                }
+            }
+        }
+        logs
     }
 
     fn missing_records_finding(&self) -> Option<Finding> {

@@ -13,7 +13,8 @@
 //! a growing backoff.
 //!
 //! Readers are served from a cache of fetched records (`remote_read_cache.rs`). A replica that starts after the copied
-//! segments restores the earlier state from them (`replica_start.rs`). Segments that topics leave behind are
+//! segments restores the earlier state from them (`replica_start.rs`), and so does one that has lost that state
+//! (`lost_beginnings.rs`). Segments that topics leave behind are
 //! deleted (`deleting.rs`).
 //!
 //! A local segment is deleted in favour of a remote copy only if that copy is in the store that this broker
@@ -32,6 +33,7 @@ mod following;
 mod lag_warning;
 mod leading;
 mod log_start;
+mod lost_beginnings;
 mod metadata_log;
 pub mod metadata_topic;
 mod orphans;
@@ -108,6 +110,8 @@ pub struct Tiering {
     store_failure: Mutex<Option<Failed>>,
     /// The partitions of deleted topics, and of those without remote storage, whose segments could not be deleted.
     failed_leftovers: Mutex<BTreeMap<String, Failed>>,
+    /// The partitions whose first producer snapshot could not be restored, with the errors.
+    failed_beginnings: Mutex<BTreeMap<String, String>>,
     remote_sizes: Mutex<RemoteSizes>,
     /// Replicas whose logs are being restarted after the segments in remote storage.
     beginning: Mutex<HashSet<Key>>,
@@ -204,6 +208,7 @@ impl Tiering {
             lag_warning: Mutex::default(),
             store_failure: Mutex::default(),
             failed_leftovers: Mutex::default(),
+            failed_beginnings: Mutex::default(),
             remote_sizes: Mutex::default(),
             beginning: Mutex::default(),
             retention_clock: Mutex::default(),

@@ -57,6 +57,19 @@ if !matches!(begun, Some(Ok(()))) {
 
     async fn begin(&self, node: &Arc<Node>, partition: &Arc<Partition>) -> Result<(), Failure> {
         let Some((leader, epoch)) = partition.followed_leader() else { return Ok(()) };
+        let start = self.start_of_leader(node, partition, (leader, epoch)).await?;
+        let partition = Arc::clone(partition);
+        let begin = move || partition.restart_after_remote_log(epoch, start, clock::now());
+        Ok(network::file_work::run(begin).await?)
+    }
+
+    /// Returns all that a follower needs to start where the leader's local log does.
+    pub(super) async fn start_of_leader(
+        &self,
+        node: &Node,
+        partition: &Partition,
+        (leader, epoch): (BrokerId, LeaderEpoch),
+    ) -> Result<TieredStart, Failure> {
         let id = id_of(partition);
         self.catch_up(node, &id).await?;
         let ask = LeaderClient { tiering: self, node, partition, leader, epoch };
@@ -82,15 +95,12 @@ if !matches!(begun, Some(Ok(()))) {
                 return Err(ApiError::new(ErrorCode::OffsetNotAvailable, message).into());
             }
         };
-        let start = TieredStart { local_log_start_offset: at, log_start_offset, epochs, producers };
-        let partition = Arc::clone(partition);
-        let begin = move || partition.restart_after_remote_log(epoch, start, clock::now());
-        Ok(network::file_work::run(begin).await?)
+        Ok(TieredStart { local_log_start_offset: at, log_start_offset, epochs, producers })
     }
 }
 
 /// Decodes a segment's producer snapshot. A segment without one yields empty state.
-fn producers(segment: &RemoteSegment, snapshot: &[u8]) -> Result<ProducerState, RemoteError> {
+pub(super) fn producers(segment: &RemoteSegment, snapshot: &[u8]) -> Result<ProducerState, RemoteError> {
     if snapshot.is_empty() {
         return Ok(ProducerState::default());
     }

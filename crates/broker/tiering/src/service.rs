@@ -26,6 +26,7 @@ impl Service for Tiering {
         node.spawn_until_shutdown("tiering-metadata", Arc::clone(&self), Self::follow_metadata_log);
         node.spawn_until_shutdown("tiering-store-checks", Arc::clone(&self), Self::run_store_checks);
         node.spawn_until_shutdown("tiering-copies", Arc::clone(&self), Self::follow_copies);
+        node.spawn_until_shutdown("tiering-beginnings", Arc::clone(&self), Self::restore_beginnings);
         if self.store.is_read_only() {
             tracing::warn!(
                 "remote storage is read-only: no segment is uploaded, and none is deleted from it"
@@ -51,6 +52,7 @@ impl Service for Tiering {
                 format!("Broker {id} found remote objects that the cluster does not know ({unknown})");
             findings.push(checks::UNKNOWN_REMOTE_OBJECTS.finding(&subject, message));
         }
+        findings.extend(self.lost_beginnings_finding(&node));
         findings
     }
 

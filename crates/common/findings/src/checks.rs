@@ -124,6 +124,8 @@ checks! {
             "1m",
             "{{ $value }} partitions have no leader"
         );
+    REPLICA_OFFLINE = "KafkaReplicaOffline", Degraded, Partitions,
+        "The broker's log names each offline replica, with its cause and remedy.";
     UNDER_MIN_ISR = "KafkaWritesRefused", Critical, Partitions,
         "Start the missing brokers, or accept fewer replicas with `ottla config set topic:TOPIC min.insync.replicas=COUNT`.",
         alert(

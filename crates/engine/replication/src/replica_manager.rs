@@ -448,7 +448,7 @@ fn redundancy(partition: &PartitionImage, me: BrokerId) -> Redundancy {
     let is_unclean_leader =
         partition.leader == Some(me) && partition.leader_recovery_state == LeaderRecoveryState::Recovering;
     match partition.replicas.len() {
-        1 => Redundancy::OnlyReplica,
+        1 if is_counted_on => Redundancy::OnlyReplica,
         _ if is_unclean_leader => Redundancy::Elected,
         _ if is_counted_on => Redundancy::InSync,
         _ if partition.leader.is_none() => Redundancy::Candidate,

@@ -8,6 +8,7 @@ use model::{ErrorCode, Offset, TopicPartition};
 use crate::checkpoint::TextFileError;
 use crate::damage::Damage;
 use crate::fault::Fault;
+use crate::location::{LogLocation, SNAPSHOT_SUFFIX};
 
 /// A disk error, corrupt data, or an offset out of range.
 #[derive(Debug, thiserror::Error)]
@@ -22,9 +23,9 @@ pub enum StorageError {
     /// The records were found damaged, and have not been repaired yet.
     #[error("the records of {partition} from offset {} to {} are damaged", damage.from, damage.to.0 - 1)]
     Damaged { partition: TopicPartition, damage: Box<Damage> },
-    /// A tiered log lacks the producer snapshot at its first segment, which no local batch can replace.
+    /// A tiered log lacks the producer snapshot at its first segment, which begins at `offset`. Only remote storage can replace it.
     #[error("{} is missing or damaged, so the transactions that began in remote storage are unknown", path.display())]
-    LostBeginning { path: PathBuf },
+    LostBeginning { path: PathBuf, offset: Offset },
     #[error("{partition} is closed, because the broker is stopping")]
     Closed { partition: TopicPartition },
     #[error("{partition}: offset {offset} is out of range ({log_start_offset} to {log_end_offset})")]
@@ -44,6 +45,10 @@ pub enum StorageError {
 impl StorageError {
     pub(crate) fn io(path: &Path, source: io::Error) -> Self {
         Self::Io { path: path.to_owned(), source }
+    }
+
+    pub(crate) fn lost_beginning(location: &LogLocation, offset: Offset) -> Self {
+        Self::LostBeginning { path: location.path(offset, SNAPSHOT_SUFFIX), offset }
     }
 
     /// Returns the error code for clients.

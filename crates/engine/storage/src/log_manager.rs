@@ -26,6 +26,7 @@ mod future_dir;
 mod future_log;
 mod log_dir;
 mod logs;
+mod lost_beginnings;
 mod lost_files;
 mod maintenance;
 mod managed_log;
@@ -43,7 +44,7 @@ use std::collections::{BTreeMap, HashMap};
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::sync::atomic::AtomicBool;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use model::{BrokerId, TopicPartition, Uuid};
 use parking_lot::Mutex;
@@ -65,6 +66,7 @@ use duplicates::Duplicates;
 pub use future_log::FutureLog;
 pub use log_dir::{CLEAN_SHUTDOWN, FoundDamage, LOCK_FILE, LogDir, QUORUM_MEMBER, RESTORED, is_of_kafka};
 pub(crate) use log_dir::{IDENTITY, Suspicion};
+pub use lost_beginnings::LostBeginning;
 pub use managed_log::{LogGone, LogGuard, LogListener, ManagedLog};
 pub use owners::LogOwners;
 use retention::ClosedLogScan;
@@ -72,8 +74,8 @@ pub use retention::RetentionPass;
 pub use stopped_dir::{StoppedDir, StoppedDirError};
 pub use strays::StrayContents;
 use undeleted::KeptTopics;
-pub use unreadable::INCOMPLETE_DIR;
 use unreadable::Unreadable;
+pub use unreadable::{INCOMPLETE_DIR, OfflineLog};
 
 /// The log directories, and the identity that they must have or are formatted with.
 #[derive(Debug)]
@@ -193,6 +195,8 @@ struct Entry {
     /// The result of the last retention scan of the log's files, while the log is not open.
     retention_scan: Mutex<Option<ClosedLogScan>>,
     redundancy: Mutex<Redundancy>,
+    /// See [`LogManager::allow_replacement`].
+    leader_has_answered: AtomicBool,
     /// The records that the log lacks while it awaits an unclean election. They are lost if it wins.
     lacking: Mutex<Option<MissingRecords>>,
 }
@@ -422,8 +426,14 @@ impl Entry {
             state: Mutex::new(state),
             retention_scan: Mutex::new(None),
             redundancy: Mutex::default(),
+            leader_has_answered: AtomicBool::new(false),
             lacking: Mutex::default(),
         }
+    }
+
+    /// Returns whether the log may be discarded if it cannot be opened.
+    fn has_replacement(&self) -> bool {
+        *self.redundancy.lock() == Redundancy::OutOfSync && self.leader_has_answered.load(Ordering::Relaxed)
     }
 }
 

@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use model::batch::BatchHeader;
 use model::batch::check_crc;
-use model::{EndTxnMarker, Millis, Offset, ProducerId, TransactionMarker};
+use model::{Batches, EndTxnMarker, Millis, Offset, ProducerId, TransactionMarker};
 
 use crate::error::StorageError;
 use crate::fs::mapped_reads::inspect;
@@ -49,6 +49,18 @@ pub(crate) fn apply_batch(
         last_offset: header.last_offset(),
         last_stable_offset,
     }))
+}
+
+impl ProducerState {
+    /// Applies those of the verified `batches` that begin before `end`. They may have any age.
+    pub fn replay_batches(&mut self, batches: &[u8], end: Offset, now: Millis, expiration_ms: i64) {
+        let appended = Appended::Earlier { now, expiration_ms };
+        let batches = Batches::new(batches).map_while(Result::ok);
+        for (header, batch) in batches.take_while(|(header, _)| header.base_offset < end) {
+            // Only reading the marker could fail.
+            drop(apply_batch(self, &header, appended, || Ok(marker(&header, batch))));
+        }
+    }
 }
 
 /// Restores each producer's earlier batches from the log, since a snapshot holds only the last one. Without

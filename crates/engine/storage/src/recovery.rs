@@ -39,8 +39,7 @@ use crate::location::LogLocation;
 use crate::producer_state::ProducerState;
 use crate::segment::Segment;
 use beginning::{has_inode_markers, remove_all, remove_deleted};
-use epochs::load_epochs;
-pub(crate) use epochs::with_earlier_epochs;
+pub(crate) use epochs::{load_epochs, with_earlier_epochs};
 pub(crate) use facts::{Facts, Origin, Stop};
 pub use facts::{OpenHint, Redundancy};
 use files::Files;
@@ -137,6 +136,7 @@ pub(crate) fn load(
         None => attempt,
         Some(anomaly) => {
             drop(attempt);
+            tracing::info!(path = %location.dir.display(), ?anomaly, "verifying every batch of a log and rebuilding its indexes");
             let (files, segments) = list()?;
             let second = Plan::of(&facts, config, Some(anomaly));
             Recovery::new(location, config, second, journaled, now).run(&files, segments).map(|mut loaded| {
@@ -146,7 +146,7 @@ pub(crate) fn load(
         }
     };
     let mut loaded = match recovered {
-        Err(error @ StorageError::LostBeginning { .. }) if facts.redundancy == Redundancy::OutOfSync => {
+        Err(error @ StorageError::LostBeginning { .. }) if facts.has_replacement => {
             let (files, mut segments) = list()?;
             remove_all(location, &mut segments, &files, &error.to_string())?;
             Loaded::empty(&plan, RecoveryReport::default())
@@ -165,7 +165,7 @@ fn find_anomaly(plan: &Plan, config: &LogConfig, attempt: &Result<Loaded, Storag
             Some(Anomaly::LostBefore(next))
         }
         Ok(loaded) if loaded.contradicts_checkpoints(plan) => Some(Anomaly::WrongOffsets),
-        Ok(loaded) => (loaded.matches_digest(plan) == Some(false)).then_some(Anomaly::WrongDigest),
+        Ok(loaded) => loaded.check_digest(plan),
         Err(StorageError::Corrupt { .. }) => Some(Anomaly::Unreadable),
         Err(StorageError::Io { source, .. }) if source.kind() == io::ErrorKind::InvalidData => {
             Some(Anomaly::Unreadable)
@@ -227,6 +227,16 @@ impl Loaded {
         end < synced || has_grown || self.gaps.is_some_and(is_loss)
     }
 
+    /// Checks that the digest confirms the epochs and aborted transactions of all records that `plan` has not verified.
+    fn check_digest(&self, plan: &Plan) -> Option<Anomaly> {
+        let confirmed_end = match self.matches_digest(plan) {
+            Some(false) => return Some(Anomaly::WrongDigest),
+            Some(true) => plan.digest()?.end,
+            None => self.log_start_offset,
+        };
+        (plan.needs_digest && confirmed_end < self.recovery_point).then_some(Anomaly::NoDigest)
+    }
+
     /// Returns whether the epochs and aborted transactions match the digest, or `None` if that describes other records.
     fn matches_digest(&self, plan: &Plan) -> Option<bool> {
         // A tiered log starts earlier after a restart, if segments were about to be deleted.
@@ -248,7 +258,7 @@ impl Loaded {
             Anomaly::WrongDigest => {
                 !config.cleanup_policy.compact && self.matches_digest(first) != Some(false)
             }
-            Anomaly::WrongOffsets | Anomaly::LostBefore(_) => false,
+            Anomaly::NoDigest | Anomaly::WrongOffsets | Anomaly::LostBefore(_) => false,
         }
     }
 }

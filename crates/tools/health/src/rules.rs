@@ -14,9 +14,9 @@ pub use partitions::{offline_partitions, under_replicated_partitions};
 
 use std::collections::HashSet;
 
-use crate::Finding;
 use crate::checks;
 use crate::snapshot::{Quorum, Snapshot};
+use crate::{Check, Finding};
 
 /// Returns the findings about controllers, brokers, partitions and disks, the most urgent first.
 #[must_use]
@@ -34,6 +34,14 @@ pub fn evaluate(snapshot: &Snapshot) -> Vec<Finding> {
         let destructive = [checks::BROKER_DOWN.name, checks::PARTITIONS_OFFLINE.name];
         for finding in findings.iter_mut().filter(|finding| destructive.contains(&&*finding.check)) {
             *finding = finding.clone().without_last_resort();
+        }
+    }
+    let has = |check: &Check| findings.iter().any(|finding| finding.check == check.name);
+    if has(checks::REPLICA_OFFLINE) && !has(checks::BROKER_DOWN) && !has(checks::LOG_DIR_OFFLINE) {
+        // Such a replica may still have every record. Its own finding says whether an election can help.
+        for finding in findings.iter_mut().filter(|finding| finding.check == checks::PARTITIONS_OFFLINE.name)
+        {
+            "Follow the remedies for the offline replicas.".clone_into(&mut finding.remedy);
         }
     }
     // Several brokers can report the same problem.

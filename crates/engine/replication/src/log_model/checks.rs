@@ -5,12 +5,13 @@ use std::ops::Range;
 
 use model::batch::check_crc;
 use model::{
-    BATCH_HEADER_LEN, BatchHeader, Batches, EndTxnMarker, LeaderEpoch, Offset, Records, TransactionMarker,
-    decompress,
+    BATCH_HEADER_LEN, BatchHeader, Batches, EndTxnMarker, LeaderEpoch, Millis, Offset, Records,
+    TransactionMarker, decompress,
 };
 use storage::fs::read_exact_at;
 use storage::fs::serving::while_serving;
 use storage::log::SegmentToCopy;
+use storage::producer_state::ProducerState;
 use storage::scrub::check_read;
 use storage::{AbortedTxn, LogConfig, ManagedLog, StorageError};
 
@@ -41,6 +42,19 @@ impl Bucket {
 
     pub(super) fn holding(&self, offset: Offset) -> &SegmentToCopy {
         &self.find(offset).0
+    }
+
+    /// Returns the producer state at `offset`, which may lie within a segment.
+    pub(super) fn producers_at(&self, offset: Offset, now: Millis) -> ProducerState {
+        let around = self.0.iter().rfind(|(it, _)| it.base_offset < offset && offset < it.end_offset);
+        let from = around.map_or(offset, |(it, _)| it.base_offset);
+        let before = self.0.iter().rfind(|(it, _)| it.end_offset == from);
+        let mut producers =
+            before.map_or_default(|(it, _)| ProducerState::decode(&it.producer_snapshot).unwrap());
+        if let Some((_, batches)) = around {
+            producers.replay_batches(batches, offset, now, LogConfig::default().producer_id_expiration_ms);
+        }
+        producers
     }
 
     /// Returns the batches from the one that holds `offset` to the end of its segment.

@@ -39,10 +39,6 @@ impl Harmed {
     pub(super) fn condemn(&mut self) {
         self.is_condemned = true;
     }
-
-    pub(super) fn note(&mut self, error: &StorageError) {
-        self.is_condemned |= matches!(error, StorageError::LostBeginning { .. });
-    }
 }
 
 pub(super) struct Backup {
@@ -74,7 +70,7 @@ impl World {
         let is_of_log = path.parent() != Some(&dir);
         let promised_end = if is_of_log { checkpointed(&fs, &dir, REPLICATION_OFFSET_CHECKPOINT) } else { 0 };
         if is_detectable(&fs, path, harm, checkpointed(&fs, &dir, RECOVERY_POINT_CHECKPOINT)) {
-            inflict(&fs, path, harm);
+            inflict(&fs, &dir, path, harm);
             self.node(role).harmed = Some(Harmed { promised_end, is_restored: false, is_condemned: false });
         }
         match stop {
@@ -331,7 +327,7 @@ fn read_file(fs: &SimFs, path: &Path) -> Vec<u8> {
 }
 
 /// No power cut undoes the harm.
-fn inflict(fs: &SimFs, path: &Path, harm: Harm) {
+fn inflict(fs: &SimFs, log_dir: &Path, path: &Path, harm: Harm) {
     let len = fs.file_len(path).unwrap();
     let dir = path.parent().unwrap();
     match harm {
@@ -343,6 +339,15 @@ fn inflict(fs: &SimFs, path: &Path, harm: Harm) {
             return file.set_len(len * u64::from(share) / 256).and_then(|()| file.sync_data()).unwrap();
         }
         Harm::Removed => fs.remove_file(path).unwrap(),
+        Harm::AbortsAndStateRemoved => {
+            let is_lost = |it: &PathBuf| {
+                it.ends_with(".log-state") || it.extension().is_some_and(|it| it == "txnindex")
+            };
+            for path in files(fs, log_dir).into_iter().filter(is_lost) {
+                fs.remove_file(&path).unwrap();
+                fs.sync_dir(path.parent().unwrap()).unwrap();
+            }
+        }
         Harm::SegmentRemoved | Harm::SegmentIndexesRemoved => {
             let siblings = fs.read_dir(dir).unwrap().into_iter().map(|name| dir.join(name));
             let of_segment = siblings.filter(|it| it.file_stem() == path.file_stem());

@@ -14,6 +14,7 @@ use storage::validate::ValidBatch;
 use storage::{LogConfig, LogManager, ManagedLog, SharedConfig};
 use timebase::Monotonic;
 
+use super::checks::Bucket;
 use super::script::Stop;
 use super::watch::{image, reboot};
 use super::world::Promise;
@@ -102,7 +103,7 @@ impl Replica {
         let fs = SimFs::new();
         fs.set_flushes_manually(true);
         reboot(&fs, 0);
-        let replica = Self::start(fs, 0, Promise::NONE, config, now).unwrap();
+        let replica = Self::start(fs, 0, Promise::NONE, config, &Bucket::default(), now).unwrap();
         replica.fs.sync_all();
         replica
     }
@@ -112,6 +113,7 @@ impl Replica {
         starts: i64,
         promise: Promise,
         config: &LogConfig,
+        bucket: &Bucket,
         now: Millis,
     ) -> Result<Self, LogManagerError> {
         fs.set_time(now);
@@ -124,7 +126,14 @@ impl Replica {
             logs.set_redundancy(&partition(), promise.redundancy);
             logs.retry_unreadable(&Owner(config.clone()), Millis(now.0 + 10_000));
         }
-        let log = logs.get_or_create(&partition(), TOPIC_ID, config.clone(), now)?;
+        let open = || logs.get_or_create(&partition(), TOPIC_ID, config.clone(), now);
+        let log = open().or_else(|_| {
+            restore_beginnings(&logs, bucket, now);
+            if !logs.logs_awaiting_replacement().is_empty() {
+                logs.allow_replacement(&partition());
+            }
+            open()
+        })?;
         if is_restored {
             logs.clear_restored();
             logs.write_checkpoints();
@@ -276,6 +285,13 @@ impl Replica {
         self.logs.release_deleted(TOPIC_ID);
         self.logs.remove_deleted();
         DIRS.iter().for_each(|dir| self.fs.sync_dir(Path::new(dir)).unwrap());
+    }
+}
+
+/// Does what the tiering service does for a log that has lost its first producer snapshot. It retries after a disk error.
+pub(super) fn restore_beginnings(logs: &LogManager, bucket: &Bucket, now: Millis) {
+    for lost in logs.lost_beginnings() {
+        drop(logs.restore_beginning(&lost, &bucket.producers_at(lost.remote_offsets.end, now)));
     }
 }
 

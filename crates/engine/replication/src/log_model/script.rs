@@ -67,6 +67,8 @@ pub(super) enum Harm {
     SegmentRemoved,
     /// The same, but the segment itself stays.
     SegmentIndexesRemoved,
+    /// All transaction indexes, and `.log-state` with their digest, whichever file was chosen.
+    AbortsAndStateRemoved,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -335,6 +337,7 @@ fn harm(rng: &mut StdRng) -> Harm {
             Harm::Removed,
             Harm::SegmentRemoved,
             Harm::SegmentIndexesRemoved,
+            Harm::AbortsAndStateRemoved,
         ],
     )
 }

@@ -10,7 +10,7 @@ use storage::sim_fs::SimFs;
 use super::checks::{Bucket, Rules, View};
 use super::damage::{Backup, Harmed};
 use super::list::List;
-use super::replica::{Outcome, Replica, partition};
+use super::replica::{Outcome, Replica, partition, restore_beginnings};
 use super::script::{DAY_MS, MINUTE_MS, Policy, Role, Setting, Step, Stop, Topic};
 use super::watch::{Mishap, Watch};
 
@@ -278,9 +278,10 @@ impl World {
             node.free_disk();
             if let Some(error) = error.downcast_ref() {
                 node.replica.log.check_disk(error);
-                node.harmed.iter_mut().for_each(|it| it.note(error));
             }
+            restore_beginnings(&self.replica(role).logs, &self.bucket, Millis(self.now));
         }
+        let node = self.node(role);
         // The action may have discarded the log, which only a replica that is out of sync does.
         if promise.redundancy != Redundancy::InSync {
             promise.end = 0;
@@ -304,7 +305,7 @@ impl World {
     /// Checks what would become of the replica if it started from `image`.
     fn probe(&self, role: Role, image: SimFs, promise: Promise, diverges_at: Option<i64>) {
         let starts = self.replica(role).starts + 1;
-        match Replica::start(image, starts, promise, &self.config, Millis(self.now)) {
+        match Replica::start(image, starts, promise, &self.config, &self.bucket, Millis(self.now)) {
             Ok(replica) => {
                 replica.check_promise(promise);
                 let diverges_at = diverges_at.into_iter().chain(self.old_batch_of(&replica, promise)).min();
@@ -323,8 +324,14 @@ impl World {
         node.replica.starts += 1;
         let mut mishap = node.next_mishap.take_if(|it| !matches!(it, Mishap::FullDisk { .. }));
         let watch = Watch::begin(image, mishap, node.replica.starts);
-        let started =
-            Replica::start(image.clone(), node.replica.starts, promise, &self.config, Millis(self.now));
+        let started = Replica::start(
+            image.clone(),
+            node.replica.starts,
+            promise,
+            &self.config,
+            &self.bucket,
+            Millis(self.now),
+        );
         let images = watch.end(&mut mishap);
         node.next_mishap = node.next_mishap.or(mishap);
         let diverges_at = node.diverges_at();

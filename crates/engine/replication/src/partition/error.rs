@@ -64,8 +64,10 @@ impl PartitionError {
     #[must_use]
     pub fn is_transient(&self) -> bool {
         match self {
+            Self::Hung
+            | Self::Storage(StorageError::LostBeginning { .. })
+            | Self::LogManager(LogManagerError::Unreadable { .. }) => true,
             Self::Storage(error) => error.fault().is_transient(),
-            Self::Hung | Self::LogManager(LogManagerError::Unreadable { .. }) => true,
             Self::LogManager(error) => error.is_transient(),
             _ => false,
         }

@@ -269,9 +269,7 @@ impl Partition {
             return Ok(());
         }
         let end = open.log.truncate_to(offset).map_err(|error| {
-            let needs_new_copy =
-                matches!(error, StorageError::LostBeginning { .. } | StorageError::Damaged { .. });
-            if needs_new_copy && !open.log.is_condemned() {
+            if matches!(error, StorageError::Damaged { .. }) && !open.log.is_condemned() {
                 self.host.log_manager.condemn(&open.log, true);
             }
             failed(&open.log, error)

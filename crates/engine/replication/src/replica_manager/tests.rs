@@ -54,6 +54,8 @@ fn an_out_of_sync_replica_relies_on_others_only_while_there_is_a_leader() {
     let replicas = vec![BrokerId(1), BrokerId(2)];
     let leaderless = PartitionImage { replicas, ..PartitionImage::default() };
     assert_eq!(redundancy(&leaderless, BrokerId(1)), Redundancy::Candidate);
+    let only = PartitionImage { replicas: vec![BrokerId(1)], ..PartitionImage::default() };
+    assert_eq!(redundancy(&only, BrokerId(1)), Redundancy::Candidate, "its short log has to be surveyed");
     let led = PartitionImage { leader: Some(BrokerId(2)), isr: vec![BrokerId(2)], ..leaderless };
     assert_eq!(redundancy(&led, BrokerId(1)), Redundancy::OutOfSync);
     let eligible = PartitionImage { elr: vec![BrokerId(1)], ..led };

@@ -330,9 +330,14 @@ impl Log {
             || !self.indexed_transactions(first, first)?.is_empty()
             || is_index_lost && self.has_marker()?
         {
-            return Err(StorageError::LostBeginning { path: self.location.path(first, SNAPSHOT_SUFFIX) });
+            return Err(StorageError::lost_beginning(&self.location, first));
         }
         Ok(())
+    }
+
+    /// Returns the base offset of the first segment whose files exist.
+    pub(crate) fn first_segment_offset(&self) -> Option<Offset> {
+        Some(self.stored.as_ref()?.segments.first()?.base_offset)
     }
 
     /// Returns whether the local log has a transaction marker. Slow.

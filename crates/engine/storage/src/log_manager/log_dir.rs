@@ -12,7 +12,7 @@ mod room;
 mod state_files;
 mod suspects;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -60,12 +60,16 @@ pub struct LogDir {
     journal_location: Location,
     suspects: Mutex<Suspects>,
     found_damage: Mutex<FoundDamage>,
+    /// The tiered logs that need the producer snapshot at their first segment: their topic ids, and that segment's base offset.
+    pub(super) lost_beginnings: Mutex<BTreeMap<TopicPartition, (Uuid, Offset)>>,
     /// Serializes calls to `LogManager::note_in_checkpoints`.
     pub(super) noting: Mutex<()>,
     /// The broker epoch in the clean shutdown marker.
     clean: Option<i64>,
     /// The machine has not rebooted since the previous process ran, so all of its writes are present.
     is_same_boot: bool,
+    /// The previous process was Apache Kafka, or a release that kept no digests.
+    is_foreign: bool,
     names: Vec<String>,
     logs: AtomicUsize,
     case_guard: CaseGuard,
@@ -119,6 +123,7 @@ impl LogDir {
             Location::load(&**fs, path, journal_dir.unwrap_or_else(|| path.clone()), last_use)?;
         let is_journal_whole =
             !needs_journal || loaded.is_foreign || self.journal_location.is_whole(&**fs, path)?;
+        self.is_foreign = loaded.is_foreign;
         self.clean = take_marker(&**fs, path)?;
         self.names = fs.read_dir(path)?;
         loaded
@@ -154,6 +159,10 @@ impl LogDir {
         Ok(())
     }
 
+    pub(super) fn is_foreign(&self) -> bool {
+        self.is_foreign
+    }
+
     /// Replaces the journal of the previous process, which must hold nothing that the logs lack.
     fn begin_journal(&self, fs: &dyn Fs) -> io::Result<()> {
         if self.journal_location.switch(fs, &self.path)? {
@@ -171,6 +180,8 @@ impl LogDir {
     fn new(watched: &Arc<WatchedFs>, path: PathBuf, id: Uuid) -> Self {
         let fs = &(Arc::clone(watched) as Arc<dyn Fs>);
         Self {
+            lost_beginnings: Mutex::default(),
+            is_foreign: false,
             flusher: Flusher::new(Arc::clone(fs), path.clone()),
             device: watched.device_of(&path).unwrap_or_default(),
             journal_location: Location::within(&path),

@@ -18,7 +18,6 @@ use crate::location::{LOG_SUFFIX, parse_file_name};
 use crate::log::RecoveryReport;
 use crate::moved_dir::{UNFINISHED_SUFFIX, rename_dir, rename_or_remove};
 use crate::partition_metadata::{PARTITION_METADATA, load_topic_id};
-use crate::recovery::Redundancy;
 use crate::reserve::{User, with_share_of};
 use crate::shared_config::SharedConfig;
 
@@ -139,6 +138,7 @@ impl LogManager {
         });
         match &opened {
             Ok((log, _)) => {
+                dir.lost_beginnings.lock().remove(partition);
                 log.activate();
                 *state = State::Open(Arc::clone(log));
                 let partition = partition.clone();
@@ -147,6 +147,7 @@ impl LogManager {
             Err(error) => {
                 if let LogManagerError::Log { source, .. } = error {
                     dir.check_disk(source);
+                    dir.note_lost_beginning(partition, topic_id, source);
                 }
                 // Keep the entry if the directory has failed: it may hold more of the log than could be seen.
                 if is_new && !dir.is_offline() {
@@ -171,9 +172,8 @@ impl LogManager {
             }
         });
         // Nothing can tell whose they are, so they are quarantined once a leader can replace them.
-        let is_replaceable = |entry: &Arc<Entry>| *entry.redundancy.lock() == Redundancy::OutOfSync;
         if matches!(found, Err(TextFileError::Malformed { .. }))
-            && self.logs.lock().get(partition).is_some_and(is_replaceable)
+            && self.logs.lock().get(partition).is_some_and(|entry| entry.has_replacement())
         {
             return Ok(false);
         }

@@ -298,6 +298,7 @@ impl ManagedLog {
     /// Acts on an error of one of the log's methods: a disk failure takes the directory offline, and a damaged segment is examined.
     pub fn check_disk(&self, error: &StorageError) {
         self.dir.check_disk(error);
+        self.dir.note_lost_beginning(&self.partition, self.topic_id, error);
         if let Some(path) = error.damaged_file()
             && let Some((base_offset, _)) = path.file_name().and_then(|name| parse_file_name(name.to_str()?))
         {

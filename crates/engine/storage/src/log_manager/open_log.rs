@@ -1,6 +1,7 @@
 //! Opens a log from disk: gathers the facts for its recovery, and carries out the [`Verdict`] if it turns out to be short.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use log_config::LogConfig;
 use model::{Millis, TopicPartition, Uuid};
@@ -19,6 +20,9 @@ impl LogManager {
     pub fn set_redundancy(&self, partition: &TopicPartition, redundancy: Redundancy) {
         if let Some(entry) = self.logs.lock().get(partition) {
             *entry.redundancy.lock() = redundancy;
+            if redundancy != Redundancy::OutOfSync {
+                entry.leader_has_answered.store(false, Ordering::Relaxed);
+            }
             let lacking = entry.lacking.lock().take_if(|_| redundancy != Redundancy::Candidate);
             if let Some(missing @ MissingRecords { from, to }) =
                 lacking.filter(|_| matches!(redundancy, Redundancy::Elected | Redundancy::OnlyReplica))
@@ -102,7 +106,7 @@ impl LogManager {
         }
         let end = log.log_end_offset();
         let tail = MissingRecords::between(end, dir.flushed_offset(partition).max(facts.committed));
-        self.judge(dir, partition, tail, report.hole, Verdict::on_short_log(&facts))?;
+        self.judge(dir, partition, tail, report.hole, Verdict::on_short_log(&facts, config))?;
         *entry.lacking.lock() = tail.filter(|_| facts.redundancy == Redundancy::Candidate);
         report_damage(dir, &log, &report);
         // The next recovery must not find the log short again. A copy gets new checkpoints anyway.
@@ -203,6 +207,8 @@ fn gather_facts(
         committed: had_committed.then(|| dir.high_watermark(partition)),
         journaled_from: journaled.iter().map(|tail| tail.from).min(),
         summary: dir.summary(partition).filter(|it| it.topic_id == topic_id && origin == Origin::Own),
+        needs_digest: origin != Origin::Kafka && !dir.is_foreign(),
+        has_replacement: entry.has_replacement(),
         last_known_hole: dir.last_known_hole(partition),
     }
 }

@@ -8,6 +8,7 @@ mod many_logs;
 mod missing_hints;
 mod moving;
 mod opening;
+mod rebuildable;
 mod restored;
 mod retention;
 mod rounds;

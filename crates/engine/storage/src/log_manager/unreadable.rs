@@ -11,6 +11,7 @@
 use std::collections::BTreeMap;
 use std::io;
 use std::path::PathBuf;
+use std::sync::atomic::Ordering;
 
 use model::{Millis, TopicPartition, Uuid};
 use parking_lot::Mutex;
@@ -20,6 +21,7 @@ use super::{LogManager, LogManagerError, LogOwners, LogPlacement, State, dir_nam
 use crate::checkpoint::TextFileError;
 use crate::error::StorageError;
 use crate::fault::Fault;
+use crate::recovery::Redundancy;
 
 /// The directory that is reported for a short log. Unlike [`Uuid::LOST_DIR`], it tells the controller that the replica will not be complete
 /// when it returns. It is not a reserved id, so that earlier releases take it for a replaced disk, to the same effect.
@@ -33,11 +35,23 @@ const WAIT_MAX_MS: i64 = 60_000;
 #[derive(Debug, Default)]
 pub(super) struct Unreadable(Mutex<BTreeMap<TopicPartition, Attempt>>);
 
-#[derive(Clone, Debug)]
+/// A log that cannot be opened.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct OfflineLog {
+    pub partition: TopicPartition,
+    pub reason: String,
+    /// The action that brings it back. Begins in lower case, and has no full stop.
+    pub remedy: String,
+}
+
+#[derive(Clone, Debug, Default)]
 struct Attempt {
     topic_id: Uuid,
     /// Empty unless this process has met an error that needs an operator.
     reason: String,
+    remedy: String,
+    /// The log's topic id is unreadable, so only a leader's log can take its place.
+    needs_replacement: bool,
     wait_ms: i64,
     next: Millis,
     /// Set if the log's files must first be undeleted from a deleted topic.
@@ -56,7 +70,7 @@ impl Unreadable {
     /// See [`LogManager::schedule_undelete`].
     pub(super) fn schedule_undelete(&self, partitions: &[TopicPartition], topic_id: Uuid, search: Search) {
         let reason = "still searching for the files of the deleted topic".to_owned();
-        let attempt = Attempt { topic_id, reason, wait_ms: 0, next: Millis(0), search: Some(search) };
+        let attempt = Attempt { topic_id, reason, search: Some(search), ..Attempt::default() };
         // Insert all under one lock: the topic's search counts as finished when none is due.
         self.0.lock().extend(partitions.iter().map(|partition| (partition.clone(), attempt.clone())));
     }
@@ -68,7 +82,11 @@ impl Unreadable {
         match attempts.get_mut(partition).filter(|last| last.search == Some(search)) {
             None => return false,
             Some(_) if found => drop(attempts.remove(partition)),
-            Some(last) => last.search = Some(Search::NotFound),
+            Some(last) => {
+                last.search = Some(Search::NotFound);
+                "its files were not found when the topic was undeleted".clone_into(&mut last.reason);
+                "the replica refetches its data once another replica leads".clone_into(&mut last.remedy);
+            }
         }
         true
     }
@@ -87,6 +105,11 @@ impl Unreadable {
         {
             attempts.remove(partition);
         }
+    }
+
+    /// Ends the wait before the next attempt.
+    pub(super) fn retry_soon(&self, partition: &TopicPartition) {
+        self.0.lock().get_mut(partition).into_iter().for_each(|last| last.next = Millis(0));
     }
 
     pub(super) fn allow_empty_restart(&self, partition: &TopicPartition) {
@@ -130,7 +153,7 @@ impl LogManager {
     /// Records that the log could not be opened, typically by an earlier process. The next [`Self::retry_unreadable`] tries
     /// again.
     pub fn was_unreadable(&self, partition: &TopicPartition, topic_id: Uuid) {
-        let attempt = Attempt { topic_id, reason: String::new(), wait_ms: 0, next: Millis(0), search: None };
+        let attempt = Attempt { topic_id, ..Attempt::default() };
         self.unreadable.0.lock().entry(partition.clone()).or_insert(attempt);
     }
 
@@ -159,8 +182,9 @@ impl LogManager {
         };
         let before = attempts.get(partition).filter(|last| last.topic_id == topic_id);
         let wait_ms = before.map_or(0, |last| last.wait_ms * 2).clamp(WAIT_MIN_MS, WAIT_MAX_MS);
+        let remedy = self.remedy(partition, &error);
         if before.is_none_or(|last| last.reason.is_empty()) {
-            tracing::error!(%partition, %error, "failed to open a log, so its replica is offline; {}", self.remedy(partition, &error));
+            tracing::error!(%partition, %error, "failed to open a log, so its replica is offline; {remedy}");
             self.placed.lock().push(LogPlacement {
                 partition: partition.clone(),
                 topic_id,
@@ -173,9 +197,18 @@ impl LogManager {
         }
         let reason = error.to_string();
         let next = Millis(now.0.saturating_add(wait_ms));
+        let needs_replacement = matches!(error, LogManagerError::TextFile(TextFileError::Malformed { .. }));
         attempts.insert(
             partition.clone(),
-            Attempt { topic_id, reason: reason.clone(), wait_ms, next, search: None },
+            Attempt {
+                topic_id,
+                reason: reason.clone(),
+                remedy,
+                needs_replacement,
+                wait_ms,
+                next,
+                search: None,
+            },
         );
         Err(LogManagerError::Unreadable { reason })
     }
@@ -193,7 +226,7 @@ impl LogManager {
             );
         }
         if matches!(error, LogManagerError::Log { source: StorageError::LostBeginning { .. }, .. }) {
-            return "the replica refetches its data once another replica leads. If it is the only one, restore that file from a backup"
+            return "the broker fetches that file from remote storage. If that fails, make the store available, or restore the file from a backup"
                 .to_owned();
         }
         if !matches!(error, LogManagerError::Short { .. }) {
@@ -226,6 +259,43 @@ impl LogManager {
         let mut placed = self.placed.lock();
         if is_readable && log.topic_id() == topic_id && !log.is_condemned() {
             placed.push(LogPlacement { partition: partition.clone(), topic_id, dir: log.dir().id() });
+        }
+    }
+
+    /// Returns the logs that this process has failed to open.
+    #[must_use]
+    pub fn offline_logs(&self) -> Vec<OfflineLog> {
+        let attempts = self.unreadable.0.lock();
+        let failed = attempts.iter().filter(|(_, last)| !last.remedy.is_empty());
+        let describe = |(partition, last): (&TopicPartition, &Attempt)| OfflineLog {
+            partition: partition.clone(),
+            reason: last.reason.clone(),
+            remedy: last.remedy.clone(),
+        };
+        failed.map(describe).collect()
+    }
+
+    /// Returns the logs that stay offline until [`Self::allow_replacement`] is called for them.
+    #[must_use]
+    pub fn logs_awaiting_replacement(&self) -> Vec<TopicPartition> {
+        let attempts = self.unreadable.0.lock();
+        attempts
+            .iter()
+            .filter(|(_, last)| last.needs_replacement)
+            .map(|(partition, _)| partition.clone())
+            .collect()
+    }
+
+    /// Lets an out-of-sync replica quarantine a log that it cannot open, and start an empty one. Call this only after the leader has
+    /// answered that it has the records. The metadata alone proves nothing: the leader that it names may fail to open its log too.
+    pub fn allow_replacement(&self, partition: &TopicPartition) {
+        let Some(entry) = self.logs.lock().get(partition).cloned() else { return };
+        let redundancy = entry.redundancy.lock();
+        let is_out_of_sync = *redundancy == Redundancy::OutOfSync;
+        entry.leader_has_answered.store(is_out_of_sync, Ordering::Relaxed);
+        drop(redundancy);
+        if is_out_of_sync {
+            self.unreadable.retry_soon(partition);
         }
     }
 

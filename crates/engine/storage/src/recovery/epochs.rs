@@ -47,7 +47,7 @@ impl Recovery<'_> {
 
 /// Loads the epoch checkpoint. A malformed one counts as missing, since the epochs can be rebuilt from the
 /// batches.
-pub(super) fn load_epochs(location: &LogLocation) -> Result<Option<LeaderEpochCache>, StorageError> {
+pub(crate) fn load_epochs(location: &LogLocation) -> Result<Option<LeaderEpochCache>, StorageError> {
     let path = location.dir.join(LEADER_EPOCH_CHECKPOINT);
     let text = load_text(&*location.fs, &path);
     match text.and_then(|text| text.map(|text| LeaderEpochCache::decode(&path, &text)).transpose()) {

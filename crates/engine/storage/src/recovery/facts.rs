@@ -29,6 +29,10 @@ pub(crate) struct Facts {
     /// The first offset of this log in the previous process's flush journal.
     pub(crate) journaled_from: Option<Offset>,
     pub(crate) summary: Option<Summary>,
+    /// The last writer keeps a digest, so transaction indexes without one cannot be trusted. Apache Kafka keeps none.
+    pub(crate) needs_digest: bool,
+    /// A leader has answered with a replacement, so a log that cannot be opened may be discarded.
+    pub(crate) has_replacement: bool,
     /// All that a copy keeps of its summary: `segments_adjoin_from`. It can be older than the segments, but holes are rarely added.
     pub(crate) last_known_hole: Option<Offset>,
 }
@@ -45,6 +49,8 @@ impl Facts {
             committed: None,
             journaled_from: None,
             summary: None,
+            needs_digest: false,
+            has_replacement: false,
             last_known_hole: None,
         }
     }

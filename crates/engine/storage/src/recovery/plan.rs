@@ -57,6 +57,8 @@ pub(super) enum Anomaly {
     Unreadable,
     /// The leader epochs or transaction indexes contradict the digest.
     WrongDigest,
+    /// No digest covers the transaction indexes that were taken on trust. A lost one would look like a segment without aborts.
+    NoDigest,
     /// The log's offsets contradict the checkpoints.
     WrongOffsets,
     /// Only the process died, but the batches before the segment at this offset are missing.
@@ -95,6 +97,8 @@ pub(super) struct Plan {
     /// No other replica can replace this log.
     pub(super) is_leader: bool,
     pub(super) summary: Option<Summary>,
+    /// See [`Facts::needs_digest`].
+    pub(super) needs_digest: bool,
 }
 
 impl Plan {
@@ -149,6 +153,7 @@ impl Plan {
             awaits_journal: facts.journaled_from.is_some(),
             is_leader: matches!(facts.redundancy, Redundancy::OnlyReplica | Redundancy::Elected),
             summary,
+            needs_digest: facts.needs_digest,
         }
     }
 

@@ -102,9 +102,10 @@ impl Recovery<'_> {
     /// Returns `LostBeginning` if a replay from the snapshot at `from` could miss a transaction that began in remote storage. Its
     /// records would then count as committed.
     fn check_replay_from(&self, from: Offset, segments: &[Segment]) -> Result<(), StorageError> {
-        let start = self.plan.log_start_offset.filter(|_| self.config.tiered.is_some());
+        // Without a checkpoint, a tiered log is taken to start at 0.
+        let start = self.plan.log_start_offset.unwrap_or_default();
         let follows_remote =
-            |first: &&Segment| start.is_some_and(|start| start.max(from) < first.base_offset);
+            |first: &&Segment| self.config.tiered.is_some() && start.max(from) < first.base_offset;
         // The repair of a lost segment derives its outcomes.
         let is_present = |first: &&Segment| !first.damage.iter().any(|it| it.is_missing);
         let Some(first) = segments.first().filter(follows_remote).filter(is_present) else { return Ok(()) };
@@ -116,7 +117,7 @@ impl Recovery<'_> {
                 return Ok(());
             }
         }
-        Err(StorageError::LostBeginning { path: self.location.path(first.base_offset, SNAPSHOT_SUFFIX) })
+        Err(StorageError::lost_beginning(self.location, first.base_offset))
     }
 
     /// Returns when the batches of the sealed segment that ends at `end` were appended. A synced segment is replayed only if its snapshot

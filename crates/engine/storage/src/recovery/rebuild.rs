@@ -91,7 +91,8 @@ impl Loaded {
         for index in 0..files.segments.len() {
             let damage = &files.segments[index].damage;
             let Some((first, last)) = damage.first().zip(damage.last()) else { continue };
-            let has_index = matches_digest.unwrap_or_else(|| !damage.iter().any(|it| it.is_missing));
+            let has_index = matches_digest
+                .unwrap_or_else(|| !plan.needs_digest && !damage.iter().any(|it| it.is_missing));
             if !has_index || last.to > files.snapshot_offset {
                 let earliest = plan.log_start_offset.unwrap_or(first.from);
                 let offsets = first_undecided_at(&files.segments, earliest, first.from, now)?..last.to;

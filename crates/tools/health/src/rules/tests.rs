@@ -271,3 +271,15 @@ fn under_replicated_partitions_have_the_reasons_that_their_brokers_report() {
         assert_eq!(messages(&snapshot), expected);
     }
 }
+
+#[test]
+fn no_unclean_election_is_advised_for_replicas_that_name_their_own_remedy() {
+    let mut snapshot = cluster(&["a"], &[(&[1], &[])]);
+    let is_advised =
+        |snapshot: &Snapshot| evaluate(snapshot).iter().any(|it| it.remedy.contains("--unclean"));
+    assert!(is_advised(&snapshot));
+    let findings = vec![checks::REPLICA_OFFLINE.finding("broker 1", "It lacks a snapshot")];
+    let report = Some(NodeReport { node_id: 1, time_ms: 0, findings });
+    snapshot.brokers.insert(BrokerId(1), BrokerState { log_dirs: Vec::new(), report, clock_offset_ms: None });
+    assert!(!is_advised(&snapshot));
+}

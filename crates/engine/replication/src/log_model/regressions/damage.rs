@@ -69,6 +69,31 @@ fn a_tiered_log_that_loses_its_first_snapshot_does_not_serve_aborted_records() {
             world.run(&ABORT_AFTER_THE_BUCKET);
             world.step(damage(&world, role, stop, ".snapshot", SegmentIndexesRemoved));
             world.run(&[afterwards, Settle]);
+            assert!(world.node(role).harmed.is_some(), "{role:?}, {afterwards:?}: its disk was replaced");
+            assert!(
+                files(&world.replica(role).fs, Path::new("/a"))
+                    .iter()
+                    .all(|it| it.extension().is_none_or(|it| it != "stray"))
+            );
+        }
+    }
+}
+
+#[test]
+fn transaction_indexes_that_are_lost_with_their_digest_expose_no_aborted_records() {
+    for policy in [Delete, Compact, Tiered] {
+        for stop in [Clean, Kill, PowerCut(1)] {
+            let mut world = World::new(Topic { policy, timestamps: Ordered, segment_bytes: 200 });
+            world.run(&ABORT_AFTER_THE_BUCKET);
+            world.run(&[
+                write(4, true, 2),
+                write(4, true, 2),
+                Settle,
+                Maintain(Follower),
+                Maintain(Follower),
+            ]);
+            world.step(damage(&world, Follower, Some(stop), ".txnindex", AbortsAndStateRemoved));
+            world.run(&[Failover, Settle]);
         }
     }
 }

@@ -247,7 +247,11 @@ fn a_log_without_a_readable_topic_id_is_quarantined_once_a_leader_can_replace_it
     fs.remove_file(Path::new("/a/.log-state")).unwrap();
     store_text(&fs, &Path::new("/a/t-0").join(PARTITION_METADATA), "version: 0\ngarbage").unwrap();
     assert!(open_log(&open(&fs, &["/a"]), Redundancy::Candidate).is_err());
-    assert!(offsets(&open_log(&open(&fs, &["/a"]), Redundancy::OutOfSync).unwrap()).is_empty());
+    let logs = open(&fs, &["/a"]);
+    assert!(open_log(&logs, Redundancy::OutOfSync).is_err(), "the leader may be unable to open its log too");
+    assert_eq!(logs.logs_awaiting_replacement(), [partition("t", 0)]);
+    logs.allow_replacement(&partition("t", 0));
+    assert!(offsets(&open_log(&logs, Redundancy::OutOfSync).unwrap()).is_empty());
     assert_eq!(names_like(&fs, "/a", "-stray").len(), 1);
 }
 

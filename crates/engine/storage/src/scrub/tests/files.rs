@@ -127,6 +127,7 @@ impl Case {
     fn reopen(&self, logs: &Arc<LogManager>) -> Option<(View, bool)> {
         let log = self.open(logs, NOW).unwrap_or_else(|_| {
             logs.set_redundancy(&TopicPartition::new("t", 0), Redundancy::OutOfSync);
+            logs.allow_replacement(&TopicPartition::new("t", 0));
             let log = self.open(logs, Millis(NOW.0 + 60_000)).unwrap();
             let end = log.lock().unwrap().log_end_offset();
             self.batches
