@@ -20,7 +20,7 @@ compacted: compact 100
 #[test]
 #[ignore = "tier 2: needs python"]
 fn every_released_format_opens_with_all_its_data() {
-    for name in (1..=7).flat_map(|format| ["stopped", "killed"].map(|end| format!("{format}-{end}"))) {
+    for name in (1..=8).flat_map(|format| ["stopped", "killed"].map(|end| format!("{format}-{end}"))) {
         let dir = tempfile::tempdir().unwrap();
         let packed = tests::dir().join(format!("storage/formats/{name}.tar.gz"));
         Tool::new("tar").arg("-xzf").arg(packed).arg("-C").arg(dir.path()).succeeds();

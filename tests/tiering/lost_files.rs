@@ -75,11 +75,12 @@ fn replicas_without_snapshots_keep_their_logs_until_the_store_is_back() {
     until("the doctor gives each replica's reason", || {
         report = cluster.ottla(&["doctor", "-o", "json"]).run().stdout;
         let has_reason = |id| report.contains(&format!("The replica of {LOG} on broker {id} is offline"));
-        (1..=3).all(has_reason) && report.contains("cannot restore lost producer snapshots")
+        (1..=3).all(has_reason) && report.contains("failed to restore lost producer snapshots")
     });
     assert!(report.contains(".snapshot is missing"), "{report}");
     until("there is no leader", || cluster.ids().all(|id| cluster.partitions(id, TOPIC)[0].leader_id == -1));
-    cluster.ottla(&["partition", "elect", TOPIC, "--unclean", "--yes"]).fails();
+    let refusal = cluster.ottla(&["partition", "elect", TOPIC, "--unclean", "--yes"]).fails();
+    assert!(refusal.to_string().contains(LOG), "{refusal}");
 
     outage.end();
     until("all replicas are in sync", || cluster.partitions(1, TOPIC)[0].isr_nodes.len() == 3);

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # Prints the path of the previous release's binary: OTTLA_PREVIOUS_BIN, or else an unoptimized build, which is made once in OTTLA_CACHE.
 set -euo pipefail
-# Release 0.4.0. Update this after each release.
-commit=75e647029af4e8e5d1c6c44ff701eb2f1eee8f8c
+# Release 0.5.0. Update this after each release.
+commit=ab2fee815f2fb32390cfa5e4a88b5ca807bc5e16
 
 [ -z "${OTTLA_PREVIOUS_BIN:-}" ] || { echo "$OTTLA_PREVIOUS_BIN"; exit; }
 home=$(realpath -m "${OTTLA_CACHE:-$HOME/.cache/ottla}/previous")

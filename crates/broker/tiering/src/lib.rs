@@ -110,8 +110,6 @@ pub struct Tiering {
     store_failure: Mutex<Option<Failed>>,
     /// The partitions of deleted topics, and of those without remote storage, whose segments could not be deleted.
     failed_leftovers: Mutex<BTreeMap<String, Failed>>,
-    /// The partitions whose first producer snapshot could not be restored, with the errors.
-    failed_beginnings: Mutex<BTreeMap<String, String>>,
     remote_sizes: Mutex<RemoteSizes>,
     /// Replicas whose logs are being restarted after the segments in remote storage.
     beginning: Mutex<HashSet<Key>>,
@@ -208,7 +206,6 @@ impl Tiering {
             lag_warning: Mutex::default(),
             store_failure: Mutex::default(),
             failed_leftovers: Mutex::default(),
-            failed_beginnings: Mutex::default(),
             remote_sizes: Mutex::default(),
             beginning: Mutex::default(),
             retention_clock: Mutex::default(),

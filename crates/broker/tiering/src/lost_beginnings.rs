@@ -6,11 +6,9 @@
 //! The log keeps its files for as long as that fails. Only if remote storage will never have the state does a follower give its log up, and
 //! only after its leader has answered with a start for a new one.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use findings::{Finding, checks};
 use futures_util::{StreamExt as _, stream};
 use model::{LeaderEpoch, Offset};
 use network::file_work;
@@ -25,6 +23,7 @@ use crate::failure::Failure;
 use crate::replica_start::producers;
 use crate::{Tiering, id_of, key_of};
 
+const WORK: &str = "restore lost producer snapshots from remote storage";
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// Number of logs that are restored at a time.
 const CONCURRENCY: usize = 8;
@@ -36,7 +35,7 @@ impl Tiering {
         loop {
             tokio::time::sleep(POLL_INTERVAL).await;
             let Some(node) = self.node.upgrade() else { return };
-            let mut failures = BTreeMap::new();
+            let mut failures = Vec::new();
             if node.log_manager.has_lost_beginnings() {
                 let log_manager = Arc::clone(&node.log_manager);
                 let all = file_work::run(move || log_manager.lost_beginnings()).await;
@@ -44,20 +43,15 @@ impl Tiering {
                 let results: Vec<_> = attempts.buffer_unordered(CONCURRENCY).collect().await;
                 failures.extend(results.into_iter().flatten());
             }
-            *self.failed_beginnings.lock() = failures;
+            let Some((partition, error)) = failures.iter().min() else {
+                node.failures.clear(WORK);
+                continue;
+            };
+            let logs = failures.len();
+            if node.failures.failed(WORK, &format_args!("{partition} (1 of {logs}): {error}")) {
+                tracing::warn!(logs, partition, error, "failed to {WORK}; will retry");
+            }
         }
-    }
-
-    pub(super) fn lost_beginnings_finding(&self, node: &Node) -> Option<Finding> {
-        let failures = self.failed_beginnings.lock();
-        let (partition, error) = failures.first_key_value()?;
-        let id = node.node_id;
-        let message = format!(
-            "Broker {id} cannot restore lost producer snapshots ({}) from remote storage, such as that of {partition}: {error}",
-            failures.len()
-        );
-        let finding = checks::FILES_DAMAGED.finding(format!("broker {id}"), message);
-        Some(finding.with_remedy("Remove that cause. The broker keeps the logs, and retries every second."))
     }
 
     /// Returns the partition's name and the error, if the attempt fails.
@@ -65,9 +59,6 @@ impl Tiering {
         let partition = node.replicas.topic_by_id(lost.topic_id)?.partition(lost.partition.partition)?;
         let error = self.restore_beginning(node, &partition, lost).await.err()?;
         let name = partition.id().to_string();
-        if !self.failed_beginnings.lock().contains_key(&name) {
-            tracing::warn!(partition = name, %error, "failed to restore a producer snapshot from remote storage; will retry");
-        }
         let is_permanent = matches!(
             error,
             Failure::Remote(

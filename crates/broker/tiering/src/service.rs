@@ -52,7 +52,6 @@ impl Service for Tiering {
                 format!("Broker {id} found remote objects that the cluster does not know ({unknown})");
             findings.push(checks::UNKNOWN_REMOTE_OBJECTS.finding(&subject, message));
         }
-        findings.extend(self.lost_beginnings_finding(&node));
         findings
     }
 

@@ -107,7 +107,7 @@ fn older_epoch_after_deleted_records() {
         append(replica, offset, 3);
         let promise = Promise { redundancy: Redundancy::InSync, end: offset + 1, ..Promise::NONE };
         for stop in (0..20).map(PowerCut).chain([Kill]) {
-            Replica::start(image(&replica.fs, stop, 0), 1, promise, &config, now)
+            Replica::start(image(&replica.fs, stop, 0), 1, promise, &config, &Default::default(), now)
                 .unwrap()
                 .check_promise(promise);
         }
@@ -180,8 +180,16 @@ fn in_sync_replica_that_lost_journaled_records_stays_offline() {
     let mut refused = 0;
     for seed in 0..20 {
         let image = image(&world.replica(Follower).fs, PowerCut(seed), 0);
-        let start =
-            |promise| Replica::start(image.crash_of_process(), 1, promise, &world.config, Millis(world.now));
+        let start = |promise| {
+            Replica::start(
+                image.crash_of_process(),
+                1,
+                promise,
+                &world.config,
+                &world.bucket,
+                Millis(world.now),
+            )
+        };
         // Earlier releases wrote no receipt. With one, a missing journal would mark the whole directory as restored.
         let remove = |number: u8| {
             for suffix in ["", ".receipt"] {
