@@ -69,7 +69,9 @@ fn replicas_without_snapshots_keep_their_logs_until_the_store_is_back() {
     cluster.ids().for_each(|id| cluster.kill(id));
     logs.iter().for_each(|log| remove(log, |name| name.ends_with(".snapshot")));
 
-    let outage = Outage::begin(store.path());
+    // Only the topic's objects, because no broker starts without the store's directory.
+    let objects = store.files_of(TOPIC).remove(0);
+    let outage = Outage::begin(objects.ancestors().find(|dir| dir.parent() == Some(store.path())).unwrap());
     cluster.start_all(&[1, 2, 3]);
     let mut report = String::new();
     until("the doctor gives each replica's reason", || {

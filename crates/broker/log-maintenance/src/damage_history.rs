@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use model::{TopicPartition, Uuid, clamp};
-use node::service::RECENT;
+use node::failures::RECENT;
 use storage::log_manager::{FoundDamage, LogDir};
 use storage::{LogManager, MissingRecords};
 use timebase::Monotonic;

@@ -2,7 +2,7 @@
 
 use findings::{Finding, checks};
 use node::Node;
-use node::service::RECENT;
+use node::failures::RECENT;
 use supervisor::Policy;
 
 /// Returns a finding for each task that has panicked recently. It omits the panic's message, which may contain clients' data.

@@ -5,6 +5,7 @@
 
 use std::collections::BTreeMap;
 use std::fmt::Display;
+use std::time::Duration;
 
 use findings::{Finding, checks};
 use model::{BrokerId, clamp};
@@ -12,8 +13,9 @@ use parking_lot::Mutex;
 use timebase::Monotonic;
 
 use crate::clock;
-use crate::service::RECENT;
 
+/// How long a past event stays among the findings of a service.
+pub const RECENT: Duration = Duration::from_secs(600);
 /// Further failures are only logged.
 const FAILURES_MAX: usize = 100;
 

@@ -1,7 +1,6 @@
 //! The interface between a feature and the node that runs it.
 
 use std::sync::{Arc, OnceLock, Weak};
-use std::time::Duration;
 
 use findings::Finding;
 use futures_util::future::BoxFuture;
@@ -12,9 +11,6 @@ use tokio_util::task::TaskTracker;
 
 use crate::api::Api;
 use crate::http::Endpoint;
-
-/// How long a past event stays among the findings of a service.
-pub const RECENT: Duration = Duration::from_secs(600);
 
 /// A feature of the node. Every method has a default, so a service implements only those that it needs.
 ///

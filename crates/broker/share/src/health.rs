@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use diagnosis::jobs::list_offsets;
 use findings::{Finding, checks};
-use node::service::RECENT;
+use node::failures::RECENT;
 use tokio::time::Instant;
 
 use crate::Share;

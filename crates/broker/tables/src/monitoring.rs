@@ -7,7 +7,7 @@ use findings::{Finding, checks};
 use metric_catalog::families::Families;
 use metric_catalog::{Collector, catalog};
 use model::clamp;
-use node::service::RECENT;
+use node::failures::RECENT;
 use node::{clock, table_topics};
 use timebase::Now;
 

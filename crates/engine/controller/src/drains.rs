@@ -116,6 +116,7 @@ mod tests {
         let topic = TopicRecord { name: "t".into(), topic_id, ..Default::default() };
         let partition = PartitionRecord {
             topic_id,
+            partition_id: 0,
             replicas: vec![1, 2],
             isr: vec![1, 2],
             directories: vec![Uuid::UNASSIGNED_DIR; 2],

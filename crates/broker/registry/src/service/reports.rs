@@ -6,8 +6,8 @@ use config::keys;
 use findings::{Finding, checks};
 use metric_catalog::families::Families;
 use metric_catalog::{Collector, catalog};
+use node::failures::RECENT;
 use node::internal_topics::schemas_topic;
-use node::service::RECENT;
 use node::topics::SCHEMAS;
 use timebase::Now;
 

@@ -11,7 +11,7 @@ use coordinator::share::SharePartitionKey;
 use coordinator::share_partition::{ArchiveCause, Blockage, Fate, Outcome, Tally};
 use diagnosis::jobs::{Counts, list_offsets};
 use metadata::MetadataDelta;
-use node::service::RECENT;
+use node::failures::RECENT;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
