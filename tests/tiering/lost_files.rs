@@ -101,7 +101,8 @@ fn an_only_replica_gets_its_transactions_from_the_store_to_start_and_to_move() {
     let mut broker = BrokerProcess::start_on(Path::new(&list), &store.settings(&[]));
     let mut orders = topic(TOPIC, 1, SEGMENT_BYTES);
     orders.configs.retain(|it| it.name != "local.retention.bytes");
-    broker.client().create_topic(orders);
+    // The records of the transaction have much later timestamps, which must not roll the segment.
+    broker.client().create_topic(with_configs(orders, &[("segment.ms", &i64::MAX.to_string())]));
     produce(&mut broker.client(), 0..7);
     let mut producer = Producer::start(&broker.address().to_string(), "writer", ClientKind::Old);
     producer.add(TOPIC, 1);

@@ -35,6 +35,12 @@ impl LogMaintenance {
                 findings
                     .push(checks::DISK_FULL.finding(self.subject(), format!("{name} is full or read-only")));
             }
+            if let Some(error) = dir.flusher().journal_failure() {
+                let message = format!("{name} has lost its flush journal, so writes are slower: {error}");
+                let remedy =
+                    "Replace the disk of ottla.flush.journal.dir, or unset that key, and restart the broker.";
+                findings.push(checks::WORK_FAILS.finding(self.subject(), message).with_remedy(remedy));
+            }
             if let Some(damage) = self.damage_history.lock().recent_damage(dir, clock::monotonic()) {
                 let message = format!(
                     "{name} has had damaged files ({}), most recently: {}",

@@ -90,6 +90,8 @@ struct Shared {
     settling: Settling,
     settling_pool: SyncPool,
     file_system: OnceLock<FileSystem>,
+    /// See [`Flusher::journal_failure`].
+    journal_failure: OnceLock<String>,
 }
 
 /// A file system that can be synced as a whole.
@@ -134,6 +136,7 @@ impl Flusher {
             direct: DirectQueue::default(),
             settling: Settling::default(),
             file_system: OnceLock::new(),
+            journal_failure: OnceLock::new(),
         };
         Self { shared: Arc::new(shared) }
     }
@@ -228,6 +231,12 @@ impl Flusher {
     #[must_use]
     pub fn is_offline(&self) -> bool {
         self.shared.offline.load(Ordering::Acquire)
+    }
+
+    /// Returns the error with which the journal's own device has failed. The logs are then synced directly.
+    #[must_use]
+    pub fn journal_failure(&self) -> Option<&str> {
+        self.shared.journal_failure.get().map(String::as_str)
     }
 
     /// Syncs the directory, so that its disk has an operation to complete. Blocks for as long as the disk hangs.

@@ -30,7 +30,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} started without {{ $value }} committed metadata entries"
-          action: "Repeat the changes to topics, settings and ACLs that were made during the backup. A restart clears this finding."
+          action: "Repeat the changes to topics, settings and ACLs that were made during the backup. This finding clears after a day."
       - alert: KafkaBrokerFenced
         expr: "max by (kafka_cluster) (kafka_controller_kafkacontroller_fencedbrokercount) > 0"
         for: 5m
@@ -121,7 +121,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} serves {{ $value }} logs that have lost records"
-          action: "The broker's log names the lost offsets. Resend those records, and check committed offsets with `ottla group describe`. A restart clears this finding."
+          action: "The broker's log names the lost offsets. Resend those records, and check committed offsets with `ottla group describe`. This finding clears after a day."
       - alert: KafkaRecordsDamaged
         expr: "ottla_log_dir_damaged_ranges > 0"
         for: 5m

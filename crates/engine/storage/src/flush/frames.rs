@@ -233,6 +233,7 @@ impl Shared {
             Some(None) => {}
             Some(Some(logs)) => {
                 tracing::error!(log_dir = %self.dir.display(), %error, "the flush journal's device has failed; syncing each log directly until a restart");
+                self.journal_failure.get_or_init(|| error.to_string());
                 self.settle(logs);
             }
         }

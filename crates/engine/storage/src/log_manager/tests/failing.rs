@@ -233,6 +233,7 @@ fn logs_are_synced_directly_once_the_journals_own_device_has_failed() {
     (0..2).for_each(|_| append_durably(&log));
     assert!(!logs.dirs()[0].is_offline());
     assert_eq!(log.lock().unwrap().recovery_point().0, 5);
+    assert!(logs.dirs()[0].flusher().journal_failure().is_some_and(|error| error.contains("Input/output")));
 }
 
 #[test]
