@@ -322,6 +322,7 @@ impl<E: LeaderEndpoint> Fetcher<E> {
         let until_due = self.next_delayed().map(|due| due.saturating_duration_since(Instant::now()));
         let may_wait = self.unflushed.is_empty() || self.endpoint.reporter().is_some();
         self.endpoint.limit_wait(if may_wait { until_due } else { Some(Duration::ZERO) });
+        self.fit_response_to_disks();
         let forgets_any = std::mem::take(&mut self.has_rejoined) || !self.forgotten.is_empty();
         if !self.endpoint.prepare(&changed, forgets_any).await {
             return self.reset_session();

@@ -15,6 +15,7 @@ pub(crate) mod in_memory;
 mod map_cache;
 mod map_window;
 pub mod mapped_reads;
+mod pacer;
 pub mod read_limit;
 mod real_fs;
 pub mod serving;

@@ -63,6 +63,11 @@ impl Burst {
         world.create_topic(SMALL, SMALL_PARTITIONS, settings(&[])).await;
         convergence::cluster(world).await;
         pause(2_000..=2_000).await;
+        // A log's first record is synced in its own files, behind those of the burst.
+        let small = Written::new(world, SMALL, -1);
+        for partition in 0..SMALL_PARTITIONS {
+            small.write(&new_producer(world), partition, 100).await.expect("a first record");
+        }
         world
             .nodes
             .iter()
@@ -70,7 +75,6 @@ impl Burst {
         let before = (leaderships(world).await, alarms());
 
         let bulk = Written::new(world, BULK, self.acks);
-        let small = Written::new(world, SMALL, -1);
         let latency_max = Cell::new(Duration::ZERO);
         let write_and_settle = async {
             join_all((0..self.producers).map(|_| self.write_share(world, &bulk))).await;

@@ -99,6 +99,8 @@ pub(super) struct PeerEndpoint {
     session_id: i32,
     /// How long the next request waits for records.
     max_wait_ms: i32,
+    /// The size limit of the next response.
+    max_bytes: i32,
     /// Session epoch of the next request.
     session_epoch: i32,
     /// All fetched partitions: the contents of the session, or of every request if the leader keeps no
@@ -157,6 +159,7 @@ impl PeerEndpoint {
             replica,
             leader,
             max_wait_ms: settings.max_wait_ms,
+            max_bytes: settings.max_bytes,
             settings,
             live,
             health,
@@ -244,7 +247,7 @@ impl PeerEndpoint {
             // The fetch that opens a session does not wait, because ending a wait takes the session's id.
             max_wait_ms: if is_incremental || self.is_sessionless { self.max_wait_ms } else { 0 },
             min_bytes: self.settings.min_bytes,
-            max_bytes: self.settings.max_bytes,
+            max_bytes: self.max_bytes,
             topics,
             forgotten_topics_data: forgotten_topics.into_values().collect(),
             ..self.sender().request(&[])
@@ -367,6 +370,10 @@ impl LeaderEndpoint for PeerEndpoint {
     fn limit_wait(&mut self, limit: Option<Duration>) {
         let limit_ms = limit.and_then(|limit| i32::try_from(limit.as_micros().div_ceil(1_000)).ok());
         self.max_wait_ms = self.settings.max_wait_ms.min(limit_ms.unwrap_or(i32::MAX));
+    }
+
+    fn limit_bytes(&mut self, limit: u64) {
+        self.max_bytes = self.settings.max_bytes.min(i32::try_from(limit).unwrap_or(i32::MAX));
     }
 
     async fn prepare(&mut self, changed: &[PartitionFetch], forgets_any: bool) -> bool {

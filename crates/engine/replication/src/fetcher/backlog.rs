@@ -16,6 +16,8 @@ use crate::partition::admission::lacks_room;
 const PAUSE: Duration = Duration::from_millis(20);
 /// The whole fetcher waits at most this long for a disk, because it has commands to apply.
 const WAIT_MAX: Duration = Duration::from_secs(2);
+/// The size of a response while the disks have less room than that.
+const RESPONSE_BYTES_MIN: u64 = 1 << 20;
 
 impl Followed {
     /// Returns how long the partition must wait for its disk before it is fetched.
@@ -28,6 +30,12 @@ impl Followed {
 }
 
 impl<E: LeaderEndpoint> Fetcher<E> {
+    /// Asks for no more than the disks have room for. A larger response would stop the whole fetcher, and with it the small records.
+    pub(super) fn fit_response_to_disks(&mut self) {
+        let room = self.partitions.values().next().and_then(|it| it.partition.host().room_for_followers());
+        self.endpoint.limit_bytes(room.unwrap_or(u64::MAX).max(RESPONSE_BYTES_MIN));
+    }
+
     /// Slows down if the records in `fetched` have filled a disk's backlog.
     pub(super) async fn yield_to_disks(&mut self, fetched: &[Fetched]) {
         let mut appended = fetched.iter().filter_map(|it| self.partitions.get(&it.key));

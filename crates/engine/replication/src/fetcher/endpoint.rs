@@ -61,6 +61,8 @@ pub struct EndpointError {
 pub trait LeaderEndpoint: Send {
     /// Limits how long the next fetch waits for records. `None` leaves it at the configured time.
     fn limit_wait(&mut self, _limit: Option<Duration>) {}
+    /// Limits the size of the next response, below the configured one.
+    fn limit_bytes(&mut self, _limit: u64) {}
     /// Announces the next fetch, so that responses in flight are discarded if they do not fit it. Returns `false` if that has cost
     /// the session. `forgets_any` is set if a partition has left since the last fetch, even if it is back in `changed`.
     fn prepare(

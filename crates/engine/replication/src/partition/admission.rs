@@ -51,6 +51,12 @@ impl Host {
         self.log_manager.dirs().iter().all(|dir| dir.device().backlog().has_room(writer))
     }
 
+    /// Returns the least room that a working disk has for followers.
+    pub(crate) fn room_for_followers(&self) -> Option<u64> {
+        let working = self.log_manager.dirs().iter().filter(|dir| dir.is_responsive());
+        working.map(|dir| dir.device().backlog().room(Writer::Follower)).min()
+    }
+
     /// Waits until the disks of these partitions have room for a write of `bytes`. Skips the partitions that this broker does not lead.
     pub async fn wait_for_room(&self, partitions: &[Arc<Partition>], bytes: usize, now: Millis) {
         let mut dirs: BTreeMap<Uuid, (Arc<LogDir>, Writer)> = BTreeMap::new();

@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use parking_lot::{Condvar, Mutex};
 
+use super::pacer::Pacer;
 use super::stall_detector::{Check, StallDetector};
 use super::{DiskBacklog, WriteCounter};
 
@@ -38,6 +39,7 @@ pub struct Device {
     /// The disk of a flush journal outside the log directory. Its progress says nothing about this one's, but either can hang the directory.
     journal: OnceLock<Arc<Self>>,
     backlog: DiskBacklog,
+    pub(super) pacer: Pacer,
     detector: Mutex<StallDetector>,
     is_hung: AtomicBool,
     is_stalled: AtomicBool,
@@ -109,6 +111,7 @@ impl Device {
     /// Updates the state. Never blocks.
     pub(crate) fn check(&self) {
         self.backlog.age();
+        self.pacer.age();
         self.check_with(self.unsynced_bytes.load(Ordering::Relaxed));
     }
 

@@ -59,17 +59,24 @@ impl DiskBacklog {
         measured.max(BOUND_BYTES_MIN)
     }
 
-    /// Returns whether this kind of writer may append now.
+    /// Returns how many bytes this kind of writer may still append.
     #[inline]
     #[must_use]
-    pub fn has_room(&self, writer: Writer) -> bool {
+    pub fn room(&self, writer: Writer) -> u64 {
         let bound = self.bound();
         let limit = match writer {
             Writer::Bulk => bound,
             Writer::Follower => bound + bound / 2,
             Writer::Small => 2 * bound + OVERSHOOT_BYTES,
         };
-        let has_room = self.bytes() < limit;
+        limit.saturating_sub(self.bytes())
+    }
+
+    /// Returns whether this kind of writer may append now.
+    #[inline]
+    #[must_use]
+    pub fn has_room(&self, writer: Writer) -> bool {
+        let has_room = self.room(writer) > 0;
         if !has_room {
             self.was_full.store(true, Ordering::Relaxed);
         }

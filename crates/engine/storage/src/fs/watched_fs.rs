@@ -2,6 +2,7 @@
 
 use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
 use std::io::{self, IoSlice};
+use std::ops::Range;
 use std::os::fd::BorrowedFd;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -12,6 +13,7 @@ use model::Millis;
 use parking_lot::RwLock;
 
 use super::device::Device;
+use super::pacer::UNPACED_BYTES_MAX;
 use super::read_limit::count_read;
 use super::serving::InlineWrites;
 use super::{BackgroundWrite, File, FileCache, Fs, JournalSizes, Open, Viewed};
@@ -46,7 +48,15 @@ impl WatchedFs {
     fn watched(&self, path: &Path, file: Arc<dyn File>, device: Arc<Device>) -> WatchedFile {
         let key = BuildHasherDefault::<DefaultHasher>::default().hash_one(path);
         let inline_writes = self.inline_writes.clone();
-        WatchedFile { file, device, key, unsynced_bytes: AtomicU64::new(0), inline_writes }
+        WatchedFile {
+            file,
+            device,
+            key,
+            unsynced_bytes: AtomicU64::new(0),
+            written_end: AtomicU64::new(0),
+            paced_end: AtomicU64::new(0),
+            inline_writes,
+        }
     }
 
     fn run_lengthy<T>(&self, path: &Path, operation: impl FnOnce() -> T) -> T {
@@ -162,6 +172,10 @@ struct WatchedFile {
     /// The hash of the path.
     key: u64,
     unsynced_bytes: AtomicU64,
+    /// The position after the last write.
+    written_end: AtomicU64,
+    /// The end of the paced write-backs since the last sync.
+    paced_end: AtomicU64,
     inline_writes: Option<Arc<InlineWrites>>,
 }
 
@@ -176,9 +190,40 @@ impl WatchedFile {
 
     fn sync(&self, sync: impl FnOnce() -> io::Result<()>) -> io::Result<()> {
         self.device.sync(self.key, || {
+            let range = self.unwritten_range();
+            if let Some(step_bytes) = self.step_bytes()
+                && range.end - range.start > UNPACED_BYTES_MAX
+            {
+                self.write_back_in_steps(range, step_bytes)?;
+            }
+            self.paced_end.store(0, Ordering::Relaxed);
             let bytes = self.write_out(sync)?;
             self.unsynced_bytes.fetch_sub(bytes, Ordering::Relaxed);
             self.device.remove_unsynced(bytes);
+            Ok(())
+        })
+    }
+
+    fn step_bytes(&self) -> Option<u64> {
+        self.device.pacer.step_bytes(self.device.backlog().bound())
+    }
+
+    /// Estimates where the bytes are whose write-back has not begun. Large files are only appended to. Durability does not depend on it.
+    fn unwritten_range(&self) -> Range<u64> {
+        let end = self.written_end.load(Ordering::Relaxed);
+        let start = end.saturating_sub(self.unsynced_bytes.load(Ordering::Relaxed));
+        self.paced_end.load(Ordering::Relaxed).clamp(start, end)..end
+    }
+
+    /// Call this within `Device::sync`, because it consumes the file's write errors.
+    fn write_back_in_steps(&self, range: Range<u64>, step_bytes: u64) -> io::Result<()> {
+        self.device.pacer.write_back(range, step_bytes, |part, must_wait| {
+            self.device.watch(|| self.file.begin_write_back(part.start, part.end));
+            self.paced_end.store(part.end, Ordering::Relaxed);
+            if must_wait {
+                self.device.write_out(step_bytes, || self.file.await_write_back())?;
+                self.device.note_completed(part.end - part.start);
+            }
             Ok(())
         })
     }
@@ -198,7 +243,9 @@ impl Drop for WatchedFile {
 
 impl File for WatchedFile {
     fn write_at(&self, parts: &[IoSlice<'_>], at: u64) -> io::Result<()> {
-        self.add_unsynced(parts.iter().map(|part| part.len() as u64).sum());
+        let bytes = parts.iter().map(|part| part.len() as u64).sum();
+        self.add_unsynced(bytes);
+        self.written_end.store(at + bytes, Ordering::Relaxed);
         let write = || self.device.watch(|| self.file.write_at(parts, at));
         match &self.inline_writes {
             Some(inline_writes) => inline_writes.run(write),
@@ -207,6 +254,7 @@ impl File for WatchedFile {
     }
 
     fn write_durably(&self, blocks: &[u8], at: u64) -> io::Result<()> {
+        self.device.pacer.note_frame(blocks.len());
         self.device.watch(|| self.file.write_durably(blocks, at))?;
         self.device.note_completed(blocks.len() as u64);
         Ok(())
@@ -217,7 +265,9 @@ impl File for WatchedFile {
         if self.inline_writes.is_some() {
             return Err(write);
         }
-        write.count_as(self.device.begin(write.blocks().0.len() as u64));
+        let bytes = write.blocks().0.len();
+        self.device.pacer.note_frame(bytes);
+        write.count_as(self.device.begin(bytes as u64));
         self.file.begin_write(write).map_err(BackgroundWrite::into_refused)
     }
 
@@ -267,6 +317,12 @@ impl File for WatchedFile {
     }
 
     fn begin_write_back(&self, from: u64, to: u64) {
+        if let Some(step_bytes) = self.step_bytes() {
+            let unwritten = self.unwritten_range();
+            let range = from.max(unwritten.start)..to.min(unwritten.end);
+            // The file's next sync reports a failure.
+            return drop(self.device.sync(self.key, || self.write_back_in_steps(range, step_bytes)));
+        }
         // The call waits while the disk's queue is full.
         let bytes = self.unsynced_bytes.load(Ordering::Relaxed).min(to.saturating_sub(from));
         self.device.write_out(bytes, || self.file.begin_write_back(from, to));
