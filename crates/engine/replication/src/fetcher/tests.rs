@@ -93,6 +93,40 @@ async fn a_failed_append_ends_the_pipeline_even_if_no_fetch_is_sent_during_the_b
     assert_eq!(fetcher.endpoint.0, [false, true, false]);
 }
 
+/// A leader without records that notes the size limit of each fetch.
+struct Limited(Vec<u64>);
+
+impl LeaderEndpoint for Limited {
+    fn limit_bytes(&mut self, limit: u64) {
+        self.0.push(limit);
+    }
+
+    async fn fetch(
+        &mut self,
+        _: Vec<PartitionFetch>,
+        _: Vec<(PartitionKey, Arc<str>)>,
+        _: impl Future<Output = ()> + Send,
+    ) -> Result<Option<Vec<Fetched>>, EndpointError> {
+        Ok(Some(Vec::new()))
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_fetch_asks_for_no_more_than_the_disk_has_room_for() {
+    let (fs, config) = (SimFs::new(), LogConfig { flush_messages: i64::MAX, ..LogConfig::default() });
+    let partition = follower(&fs, &TopicPartition::new("orders", 0), config);
+    fs.set_flushes_manually(false);
+    let mailbox = Arc::new(Mailbox::default());
+    mailbox.follow(&partition, LeaderEpoch(0));
+    let mut fetcher = Fetcher::new(Limited(Vec::new()), mailbox, || NOW, Duration::from_secs(1));
+    assert!(!fetcher.step().await);
+    let backlog = partition.host().log_manager.dirs()[0].device().backlog();
+    let mut other_writer = storage::fs::BackgroundWriter::new(backlog);
+    other_writer.pace(3 << 20, u64::MAX, || Err(())).unwrap();
+    assert!(!fetcher.step().await);
+    assert_eq!(fetcher.endpoint.0, [12 << 20, 9 << 20]);
+}
+
 /// A leader that serves batches of these sizes and records whether each fetch was allowed to wait.
 struct Prepared {
     batches: std::collections::VecDeque<usize>,
