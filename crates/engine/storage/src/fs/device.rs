@@ -154,6 +154,12 @@ impl Device {
         self.completed_bytes.fetch_add(bytes, Ordering::Relaxed);
     }
 
+    /// Returns the size of the steps in which files are written back, unless all unsynced bytes fit into one.
+    pub(super) fn step_bytes(&self) -> Option<u64> {
+        let step_bytes = self.pacer.step_bytes(self.backlog.bound())?;
+        (self.unsynced_bytes.load(Ordering::Relaxed) > step_bytes).then_some(step_bytes)
+    }
+
     /// Runs an operation that can wait until `bytes` are written.
     pub(super) fn write_out<T>(&self, bytes: u64, operation: impl FnOnce() -> T) -> T {
         let is_bulk = bytes >= BULK_SYNC_BYTES_MIN

@@ -191,7 +191,7 @@ impl WatchedFile {
     fn sync(&self, sync: impl FnOnce() -> io::Result<()>) -> io::Result<()> {
         self.device.sync(self.key, || {
             let range = self.unwritten_range();
-            if let Some(step_bytes) = self.step_bytes()
+            if let Some(step_bytes) = self.device.step_bytes()
                 && range.end - range.start > UNPACED_BYTES_MAX
             {
                 self.write_back_in_steps(range, step_bytes)?;
@@ -202,10 +202,6 @@ impl WatchedFile {
             self.device.remove_unsynced(bytes);
             Ok(())
         })
-    }
-
-    fn step_bytes(&self) -> Option<u64> {
-        self.device.pacer.step_bytes(self.device.backlog().bound())
     }
 
     /// Estimates where the bytes are whose write-back has not begun. Large files are only appended to. Durability does not depend on it.
@@ -317,7 +313,7 @@ impl File for WatchedFile {
     }
 
     fn begin_write_back(&self, from: u64, to: u64) {
-        if let Some(step_bytes) = self.step_bytes() {
+        if let Some(step_bytes) = self.device.step_bytes() {
             let unwritten = self.unwritten_range();
             let range = from.max(unwritten.start)..to.min(unwritten.end);
             // The file's next sync reports a failure.
