@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use client::Topics;
 use futures_util::future::join_all;
+use storage::fs::JournalSizes;
 use tracing::info;
 use virtual_os::elapsed;
 
@@ -55,6 +56,8 @@ pub(crate) fn run() {
 
 impl Burst {
     async fn play(&self, world: &World) {
+        // With a tiny journal no record is small: each is synced in its own files, behind those of the burst.
+        world.nodes.iter().for_each(|node| node.disk.borrow().fs.set_journal_sizes(JournalSizes::FULL));
         start_all(world).await;
         let flush_messages = if self.has_kafkas_durability { i64::MAX } else { 1 };
         world
