@@ -34,8 +34,10 @@ impl Shared {
             .file_system
             .get()
             .filter(|it| count >= file_system_from && files.iter().all(|file| it.holds(&**file)));
+        // A sync of the file system would queue all their bytes at once.
+        let is_paced = files.first().is_some_and(|file| file.paces_write_back());
         // Otherwise the first sync would begin a commit without the other files, which would have to wait for it and for their own.
-        let writes_back = count > 1 && file_system.is_none() && !self.is_offline();
+        let writes_back = count > 1 && (file_system.is_none() || is_paced) && !self.is_offline();
         if writes_back {
             let whole = |file| WriteBack { file, from: 0, to: i64::MAX.unsigned_abs() };
             pool.begin_write_back(files.iter().cloned().map(whole).collect());
