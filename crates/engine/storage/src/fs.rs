@@ -290,10 +290,6 @@ pub trait File: Send + Sync + Debug {
     /// Starts write-back of the range from `from` to `to`, so that a later `sync_data` is faster. Does not
     /// wait for completion and guarantees nothing.
     fn begin_write_back(&self, _from: u64, _to: u64) {}
-    /// Returns whether [`Self::begin_write_back`] now works in steps, between which small writes reach the disk.
-    fn paces_write_back(&self) -> bool {
-        false
-    }
     /// Waits for the write-back that is in progress. This makes nothing durable.
     ///
     /// # Errors

@@ -58,6 +58,14 @@ async fn replication_resumes_after_a_full_disk_prevented_opening_the_log() {
     assert_eq!(requested, [Offset(1)]);
 }
 
+#[test]
+fn a_follower_outside_the_isr_sends_a_consumer_beyond_its_end_to_the_leader() {
+    let partition = follower(&SimFs::new(), &TopicPartition::new("orders", 0), LogConfig::default());
+    let request = ReadRequest::by_leader(Offset(20), 1 << 20);
+    let error = partition.read_local(request, NOW).unwrap_err();
+    assert!(matches!(error, PartitionError::NotLeader { leader_id: Some(BrokerId(2)), .. }), "{error}");
+}
+
 /// A leader without records that notes, for each fetch, whether the responses in flight had to be discarded.
 struct Pipelining(Vec<bool>);
 

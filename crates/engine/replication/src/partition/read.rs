@@ -260,7 +260,7 @@ impl Partition {
     /// leader (KIP-392).
     ///
     /// # Errors
-    /// Same as [`Self::locate`]; `NotLeader` if this broker has no replica.
+    /// Same as [`Self::locate`]; `NotLeader` if this broker has no replica, or one that is out of sync and ends before the offset.
     pub fn locate_local(&self, request: ReadRequest, now: Millis) -> Result<PartitionRead, PartitionError> {
         let leader = self.followed_leader();
         let Some((_, current)) = leader else { return self.locate(request, now) };
@@ -273,7 +273,15 @@ impl Partition {
         }
         match self.following(current, now) {
             Ok(mut state) => {
-                let read = self.read_open(&mut state, request, now)?;
+                let read = self.read_open(&mut state, request, now).map_err(|error| match error {
+                    // Outside the ISR, the log may have been discarded. A consumer would reset its offset, and skip or repeat records.
+                    PartitionError::OffsetOutOfRange { offset, log_end_offset, .. }
+                        if offset > log_end_offset && !state.image.isr.contains(&self.host.node_id) =>
+                    {
+                        PartitionError::NotLeader { leader_id: state.image.leader, leader_epoch: current }
+                    }
+                    error => error,
+                })?;
                 drop(state);
                 self.with_remote_records(read, request)
             }

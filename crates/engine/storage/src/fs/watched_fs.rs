@@ -324,10 +324,6 @@ impl File for WatchedFile {
         self.device.write_out(bytes, || self.file.begin_write_back(from, to));
     }
 
-    fn paces_write_back(&self) -> bool {
-        self.device.step_bytes().is_some()
-    }
-
     fn await_write_back(&self) -> io::Result<()> {
         self.device.sync(self.key, || self.write_out(|| self.file.await_write_back()).map(drop))
     }
