@@ -42,7 +42,7 @@ use crate::fault::Fault;
 use crate::flush_target::address_of;
 pub use crate::flush_target::{FlushHandle, FlushTarget};
 use crate::fs::serving::run_blocking;
-use crate::fs::{File, Fs};
+use crate::fs::{Device, File, Fs};
 use crate::journal::{Frame, Journal};
 use crate::wakeups;
 use direct::{DirectQueue, DirectRound};
@@ -72,6 +72,7 @@ pub struct Flusher {
 struct Shared {
     fs: Arc<dyn Fs>,
     dir: PathBuf,
+    device: Arc<Device>,
     offline: AtomicBool,
     rounds: AtomicU64,
     files_synced: AtomicU64,
@@ -118,7 +119,7 @@ impl FileSystem {
 
 impl Flusher {
     #[must_use]
-    pub fn new(fs: Arc<dyn Fs>, dir: PathBuf) -> Self {
+    pub fn new(fs: Arc<dyn Fs>, dir: PathBuf, device: Arc<Device>) -> Self {
         let shared = Shared {
             framing: Mutex::new(Framing::new(Journal::new(fs.journal_sizes()))),
             filling: RwLock::default(),
@@ -127,6 +128,7 @@ impl Flusher {
             settling_pool: SyncPool::new(fs.flushes_manually()),
             fs,
             dir,
+            device,
             offline: AtomicBool::new(false),
             rounds: AtomicU64::new(0),
             files_synced: AtomicU64::new(0),

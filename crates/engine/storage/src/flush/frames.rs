@@ -144,10 +144,13 @@ impl Shared {
     ) -> Option<Frame> {
         let Framing { journal, requests } = &mut *framing;
         std::mem::swap(requests, &mut self.requests.lock());
+        // Frames are acknowledged in order, so small records would wait for a backlog that went through the journal.
+        let is_congested = self.device.is_congested();
+        let wants = |size| journal.wants(size) && !(is_congested && journal.is_large(size));
         let mut selection = match self.is_offline() {
             // A direct round reports that to each log.
             true => Selection { direct: requests.drain().collect(), ..Selection::default() },
-            false => Selection::of(journal, requests.drain(), may_block, |size| journal.wants(size)),
+            false => Selection::of(journal, requests.drain(), may_block, wants),
         };
         let frame = self.frame_of(framing, &mut selection);
         self.sync_directly(selection.direct, selection.direct_bytes);

@@ -35,7 +35,7 @@ impl Shared {
             .get()
             .filter(|it| count >= file_system_from && files.iter().all(|file| it.holds(&**file)));
         // A sync of the file system would queue all their bytes at once.
-        let is_paced = files.first().is_some_and(|file| file.paces_write_back());
+        let is_paced = self.device.step_bytes().is_some();
         // Otherwise the first sync would begin a commit without the other files, which would have to wait for it and for their own.
         let writes_back = count > 1 && (file_system.is_none() || is_paced) && !self.is_offline();
         if writes_back {

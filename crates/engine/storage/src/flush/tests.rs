@@ -58,7 +58,7 @@ fn setup() -> (SimFs, Flusher) {
     let fs = SimFs::new();
     fs.create_dir_all(Path::new("/data")).unwrap();
     fs.sync_all();
-    (fs.clone(), Flusher::new(Arc::new(fs), PathBuf::from("/data")))
+    (fs.clone(), Flusher::new(Arc::new(fs), PathBuf::from("/data"), Arc::default()))
 }
 
 fn file(fs: &SimFs, name: &str) -> Arc<dyn File> {

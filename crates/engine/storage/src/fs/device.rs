@@ -155,9 +155,14 @@ impl Device {
     }
 
     /// Returns the size of the steps in which files are written back, unless all unsynced bytes fit into one.
-    pub(super) fn step_bytes(&self) -> Option<u64> {
+    pub(crate) fn step_bytes(&self) -> Option<u64> {
         let step_bytes = self.pacer.step_bytes(self.backlog.bound())?;
         (self.unsynced_bytes.load(Ordering::Relaxed) > step_bytes).then_some(step_bytes)
+    }
+
+    /// Returns whether small records compete with a backlog of half the bound or more.
+    pub(crate) fn is_congested(&self) -> bool {
+        self.step_bytes().is_some() && self.backlog.bytes() >= self.backlog.bound() / 2
     }
 
     /// Runs an operation that can wait until `bytes` are written.

@@ -179,11 +179,12 @@ impl LogDir {
 
     fn new(watched: &Arc<WatchedFs>, path: PathBuf, id: Uuid) -> Self {
         let fs = &(Arc::clone(watched) as Arc<dyn Fs>);
+        let device = watched.device_of(&path).unwrap_or_default();
         Self {
             lost_beginnings: Mutex::default(),
             is_foreign: false,
-            flusher: Flusher::new(Arc::clone(fs), path.clone()),
-            device: watched.device_of(&path).unwrap_or_default(),
+            flusher: Flusher::new(Arc::clone(fs), path.clone(), Arc::clone(&device)),
+            device,
             journal_location: Location::within(&path),
             suspects: Mutex::default(),
             found_damage: Mutex::default(),
