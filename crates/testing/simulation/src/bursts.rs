@@ -9,10 +9,10 @@ use std::time::Duration;
 
 use client::Topics;
 use futures_util::future::join_all;
-use storage::fs::JournalSizes;
 use tracing::info;
 use virtual_os::elapsed;
 
+use crate::disk::Disk;
 use crate::plan::{Plan, settings};
 use crate::random::{one_in, pause, pick};
 use crate::scenario::step;
@@ -27,7 +27,7 @@ const SMALL_PARTITIONS: i32 = 3;
 /// The burst is this many seconds of work for each disk. That is well beyond the deadline of a disk operation.
 const BURST_SECONDS: usize = 24;
 /// The limit for a small record beside the burst. The smallest backlog that holds a writer back is two to four seconds of these disks.
-const LATENCY_MAX: Duration = Duration::from_secs(8);
+const LATENCY_MAX: Duration = Duration::from_secs(2);
 
 #[derive(Debug)]
 struct Burst {
@@ -56,8 +56,7 @@ pub(crate) fn run() {
 
 impl Burst {
     async fn play(&self, world: &World) {
-        // With a tiny journal no record is small: each is synced in its own files, behind those of the burst.
-        world.nodes.iter().for_each(|node| node.disk.borrow().fs.set_journal_sizes(JournalSizes::FULL));
+        world.nodes.iter().for_each(|node| *node.disk.borrow_mut() = Disk::of_real_size());
         start_all(world).await;
         let flush_messages = if self.has_kafkas_durability { i64::MAX } else { 1 };
         world
@@ -92,10 +91,7 @@ impl Burst {
 
         assert_eq!(alarms()[before.1.len()..], [""; 0], "a busy disk is no cause for alarm");
         assert_eq!(leaderships(world).await, before.0, "the leaders and their epochs");
-        assert!(
-            latency_max.get() < LATENCY_MAX || self.has_kafkas_durability,
-            "a small record took {latency_max:?}"
-        );
+        assert!(latency_max.get() < LATENCY_MAX, "a small record took {latency_max:?}");
         bulk.check().await;
         small.check().await;
         convergence::cluster(world).await;

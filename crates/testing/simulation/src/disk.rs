@@ -107,11 +107,20 @@ struct Timing {
 impl Disk {
     pub(crate) fn new() -> Self {
         let fs = if one_in(4) { SimFs::with_descriptor_limit(128) } else { SimFs::new() };
+        Self::of(fs, || if one_in(2) { JournalSizes::FULL } else { JournalSizes::TINY })
+    }
+
+    /// Returns a disk for runs that judge latency. With a tiny journal or few descriptors, every record waits for the syncs of other logs.
+    pub(crate) fn of_real_size() -> Self {
+        Self::of(SimFs::new(), || JournalSizes::FULL)
+    }
+
+    fn of(fs: SimFs, journal_sizes: fn() -> JournalSizes) -> Self {
         // Rare, because it would hide a missing sync.
         if one_in(6) {
             fs.set_file_system_sync_min(8);
         }
-        fs.set_journal_sizes(if one_in(2) { JournalSizes::FULL } else { JournalSizes::TINY });
+        fs.set_journal_sizes(journal_sizes());
         fs.set_reserve(256 << 10);
         Self::over(fs, rand::random()).with_new_boot_id()
     }
