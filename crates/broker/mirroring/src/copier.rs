@@ -71,13 +71,11 @@ impl Copier {
         }
     }
 
-    /// All mirrors together take at most half of the budget's share for remote reads, and a fetch must fit into the backlog of any disk.
+    /// All mirrors together take at most half of the budget's share for remote reads.
     fn fetch_bytes_max(&self) -> usize {
         let mirrors = self.running.node().image().mirrors().count().max(1);
         let allowed =
             (self.memory.budget().reservation_bytes_max(Kind::RemoteReads) / mirrors).min(FETCH_BYTES_MAX);
-        let bounds = self.running.node().log_manager.dirs().iter().map(|dir| dir.device().backlog().bound());
-        let allowed = bounds.map(clamp::size).fold(allowed, usize::min);
         self.running
             .definition()
             .settings
@@ -128,12 +126,9 @@ impl Copier {
         if fetched.is_empty() {
             return;
         }
-        let bytes: usize =
-            fetched.iter().filter_map(|it| it.result.as_ref().ok()).map(|chunk| chunk.batches.len()).sum();
+        let bytes: usize = fetched.iter().map(size_of_batches).sum();
         let reserved = self.memory.reservation(Kind::RemoteReads).with_allocated(bytes);
-        self.wait_for_room(&fetched, bytes).await;
-        let fetched = fetched.into_iter().map(|it| (it.key.clone(), it)).collect();
-        self.work(fetched, PartitionCopy::take).await;
+        self.append(fetched).await;
         drop(reserved);
         if !self.running.losses.lock().is_empty() {
             self.running.checkpoint_wanted.notify_one();
@@ -150,6 +145,26 @@ impl Copier {
         }
     }
 
+    /// Appends in portions that fit into the backlog of any disk. Smaller fetches would do that too, but would slow a distant source.
+    async fn append(&mut self, fetched: Vec<Fetched>) {
+        let mut rest = fetched.into_iter().peekable();
+        while rest.peek().is_some() {
+            let dirs = self.running.node().log_manager.dirs().iter();
+            let bytes_max =
+                dirs.map(|dir| dir.device().backlog().bound()).min().map_or(usize::MAX, clamp::size);
+            let (mut portion, mut bytes) = (Vec::new(), 0);
+            while let Some(next) = rest.next_if(|_| bytes < bytes_max) {
+                bytes += size_of_batches(&next);
+                portion.push(next);
+            }
+            self.wait_for_room(&portion, bytes).await;
+            let portion = portion.into_iter().map(|it| (it.key.clone(), it)).collect();
+            if !self.work(portion, PartitionCopy::take).await {
+                return;
+            }
+        }
+    }
+
     async fn wait_for_room(&self, fetched: &[Fetched], bytes: usize) {
         let host = self.running.node().replicas.host();
         if bytes > 0 && !host.admits_all() {
@@ -160,12 +175,12 @@ impl Copier {
     }
 
     /// Runs `step` for each input where it may block on the disk, and carries out the orders. If a disk traps that job, all partitions
-    /// start again from their log ends without it.
+    /// start again from their log ends without it, and the result is `false`.
     async fn work<T: Send + 'static>(
         &mut self,
         inputs: Vec<(Key, T)>,
         step: fn(&mut PartitionCopy, &Running, T) -> Order,
-    ) {
+    ) -> bool {
         let (mut partitions, running) = (std::mem::take(&mut self.partitions), Arc::clone(&self.running));
         let watch = Arc::new(JobWatch::default());
         let watched = Arc::clone(&watch);
@@ -179,7 +194,8 @@ impl Copier {
         let Some((orders, partitions)) = watch.finish(job).await else {
             tracing::warn!(mirror = %self.running.name, "a disk does not respond; continuing the mirror on the other disks");
             *self = Self::new(Arc::clone(&self.running));
-            return self.follow_metadata();
+            self.follow_metadata();
+            return false;
         };
         self.partitions = partitions;
         let deadline = Instant::now() + COMMIT_WAIT_MAX;
@@ -195,7 +211,12 @@ impl Copier {
                 }
             }
         }
+        true
     }
+}
+
+fn size_of_batches(fetched: &Fetched) -> usize {
+    fetched.result.as_ref().map_or(0, |chunk| chunk.batches.len())
 }
 
 /// Follows the progress of a blocking job, which cannot be cancelled.
