@@ -107,8 +107,8 @@ def hand_over_during_burst(cluster: Cluster) -> Acknowledged:
         try:
             until(lambda: any(it.stat().st_size > 2_000_000 for it in cluster.log_dir(0).glob("bulk-*/*.log")), WAIT_S, "the burst has begun")
             # A command fails if the followers take too long to catch up.
-            for command in (["broker", "maintenance", "1"], ["broker", "maintenance", "1", "--end"]):
-                until(lambda command=command: cluster.run_ottla(*command).returncode == 0, WAIT_S, " ".join(command))
+            until(lambda: cluster.run_ottla("broker", "maintenance", "1").returncode == 0, WAIT_S, "the maintenance begins")
+            until(lambda: cluster.run_ottla("broker", "maintenance", "1", "--end").returncode == 0, WAIT_S, "the maintenance ends")
             cluster.stop(1)
             cluster.start(1)
         finally:
