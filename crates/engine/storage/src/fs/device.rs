@@ -154,10 +154,14 @@ impl Device {
         self.completed_bytes.fetch_add(bytes, Ordering::Relaxed);
     }
 
-    /// Returns the size of the steps in which files are written back, unless all unsynced bytes fit into one.
+    /// Returns the size of the steps in which files are written back, unless the disk keeps up.
     pub(crate) fn step_bytes(&self) -> Option<u64> {
-        let step_bytes = self.pacer.step_bytes(self.backlog.bound())?;
-        (self.unsynced_bytes.load(Ordering::Relaxed) > step_bytes).then_some(step_bytes)
+        let bound = self.backlog.bound();
+        let step_bytes = self.pacer.step_bytes(bound)?;
+        // The backlog leaves out journaled bytes, and topics with Kafka's durability.
+        let is_behind =
+            self.backlog.bytes() > step_bytes || self.unsynced_bytes.load(Ordering::Relaxed) > bound;
+        is_behind.then_some(step_bytes)
     }
 
     /// Returns whether small records compete with a backlog of half the bound or more.
