@@ -13,10 +13,24 @@ use super::*;
 use crate::partition::{Host, LeaderOffsets, ReadRequest, ReplicaState};
 use crate::testing::{NOW, TOPIC_ID, host, log_manager};
 
-/// A leader that returns no records.
-struct Silent;
+/// A leader that returns no records, and notes how each fetch was announced.
+#[derive(Default)]
+struct Silent {
+    byte_limits: Vec<u64>,
+    /// Whether the responses in flight had to be discarded.
+    discards: Vec<bool>,
+}
 
 impl LeaderEndpoint for Silent {
+    fn limit_bytes(&mut self, limit: u64) {
+        self.byte_limits.push(limit);
+    }
+
+    async fn prepare(&mut self, _: &[PartitionFetch], forgets_any: bool) -> bool {
+        self.discards.push(forgets_any);
+        true
+    }
+
     async fn fetch(
         &mut self,
         _: Vec<PartitionFetch>,
@@ -45,7 +59,7 @@ async fn replication_resumes_after_a_full_disk_prevented_opening_the_log() {
     let fs = SimFs::new();
     let partition = follower(&fs, &TopicPartition::new("orders", 0), LogConfig::default());
     let mailbox = Arc::new(Mailbox::default());
-    let mut fetcher = Fetcher::new(Silent, Arc::clone(&mailbox), || NOW, Duration::from_secs(1));
+    let mut fetcher = Fetcher::new(Silent::default(), Arc::clone(&mailbox), || NOW, Duration::from_secs(1));
     mailbox.follow(&partition, LeaderEpoch(0));
     fs.set_capacity(Some(fs.used_bytes()));
     assert!(!fetcher.apply_commands().await);
@@ -66,25 +80,6 @@ fn a_follower_outside_the_isr_sends_a_consumer_beyond_its_end_to_the_leader() {
     assert!(matches!(error, PartitionError::NotLeader { leader_id: Some(BrokerId(2)), .. }), "{error}");
 }
 
-/// A leader without records that notes, for each fetch, whether the responses in flight had to be discarded.
-struct Pipelining(Vec<bool>);
-
-impl LeaderEndpoint for Pipelining {
-    async fn prepare(&mut self, _: &[PartitionFetch], forgets_any: bool) -> bool {
-        self.0.push(forgets_any);
-        true
-    }
-
-    async fn fetch(
-        &mut self,
-        _: Vec<PartitionFetch>,
-        _: Vec<(PartitionKey, Arc<str>)>,
-        _: impl Future<Output = ()> + Send,
-    ) -> Result<Option<Vec<Fetched>>, EndpointError> {
-        Ok(Some(Vec::new()))
-    }
-}
-
 #[tokio::test(start_paused = true)]
 async fn a_failed_append_ends_the_pipeline_even_if_no_fetch_is_sent_during_the_backoff() {
     let (fs, config) = (SimFs::new(), LogConfig { flush_messages: i64::MAX, ..LogConfig::default() });
@@ -92,31 +87,13 @@ async fn a_failed_append_ends_the_pipeline_even_if_no_fetch_is_sent_during_the_b
     fs.set_flushes_manually(false);
     let mailbox = Arc::new(Mailbox::default());
     mailbox.follow(&partition, LeaderEpoch(0));
-    let mut fetcher = Fetcher::new(Pipelining(Vec::new()), mailbox, || NOW, Duration::from_secs(1));
+    let mut fetcher = Fetcher::new(Silent::default(), mailbox, || NOW, Duration::from_secs(1));
     assert!(!fetcher.step().await);
     fetcher.note((TOPIC_ID, 0), Err(PartitionError::Hung));
-    while fetcher.endpoint.0.len() < 3 {
+    while fetcher.endpoint.discards.len() < 3 {
         assert!(!fetcher.step().await);
     }
-    assert_eq!(fetcher.endpoint.0, [false, true, false]);
-}
-
-/// A leader without records that notes the size limit of each fetch.
-struct Limited(Vec<u64>);
-
-impl LeaderEndpoint for Limited {
-    fn limit_bytes(&mut self, limit: u64) {
-        self.0.push(limit);
-    }
-
-    async fn fetch(
-        &mut self,
-        _: Vec<PartitionFetch>,
-        _: Vec<(PartitionKey, Arc<str>)>,
-        _: impl Future<Output = ()> + Send,
-    ) -> Result<Option<Vec<Fetched>>, EndpointError> {
-        Ok(Some(Vec::new()))
-    }
+    assert_eq!(fetcher.endpoint.discards, [false, true, false]);
 }
 
 #[tokio::test(start_paused = true)]
@@ -126,13 +103,13 @@ async fn a_fetch_asks_for_no_more_than_the_disk_has_room_for() {
     fs.set_flushes_manually(false);
     let mailbox = Arc::new(Mailbox::default());
     mailbox.follow(&partition, LeaderEpoch(0));
-    let mut fetcher = Fetcher::new(Limited(Vec::new()), mailbox, || NOW, Duration::from_secs(1));
+    let mut fetcher = Fetcher::new(Silent::default(), mailbox, || NOW, Duration::from_secs(1));
     assert!(!fetcher.step().await);
     let backlog = partition.host().log_manager.dirs()[0].device().backlog();
     let mut other_writer = storage::fs::BackgroundWriter::new(backlog);
     other_writer.pace(3 << 20, u64::MAX, || Err(())).unwrap();
     assert!(!fetcher.step().await);
-    assert_eq!(fetcher.endpoint.0, [12 << 20, 9 << 20]);
+    assert_eq!(fetcher.endpoint.byte_limits, [12 << 20, 9 << 20]);
 }
 
 /// A leader that serves batches of these sizes and records whether each fetch was allowed to wait.
@@ -559,7 +536,7 @@ async fn an_idle_log_that_is_condemned_without_a_metadata_change_is_discarded() 
         Partition::new(id, TOPIC_ID, host(logs, &config), Arc::new(image), Arc::new(config.into()));
     let mailbox = Arc::new(Mailbox::default());
     mailbox.follow(&partition, LeaderEpoch(0));
-    let mut fetcher = Fetcher::new(Silent, mailbox, || NOW, Duration::ZERO);
+    let mut fetcher = Fetcher::new(Silent::default(), mailbox, || NOW, Duration::ZERO);
     fetcher.step().await;
     partition.log_manager().condemn(&log, true);
     sleep(CONDEMNED_CHECK_INTERVAL).await;
@@ -590,7 +567,7 @@ async fn a_new_log_start_is_reported_once_it_is_stored_and_no_fetch_waits_for_th
     let (partition, mailbox) =
         (follower(&SimFs::new(), &TopicPartition::new("orders", 0), config), Arc::new(Mailbox::default()));
     mailbox.follow(&partition, LeaderEpoch(0));
-    let mut fetcher = Fetcher::new(Silent, Arc::clone(&mailbox), || NOW, Duration::ZERO);
+    let mut fetcher = Fetcher::new(Silent::default(), Arc::clone(&mailbox), || NOW, Duration::ZERO);
     fetcher.step().await;
     let (key, offsets) =
         ((TOPIC_ID, 0), LeaderOffsets { high_watermark: Offset(1), log_start_offset: Offset(1) });
@@ -639,7 +616,7 @@ async fn a_replica_with_a_replaced_disk_is_fetched_once_it_has_left_the_isr() {
     let partition = Partition::new(id, TOPIC_ID, host, Arc::new(image.clone()), Arc::new(config.into()));
     let mailbox = Arc::new(Mailbox::default());
     mailbox.follow(&partition, LeaderEpoch(0));
-    let mut fetcher = Fetcher::new(Silent, mailbox, || NOW, Duration::from_secs(1));
+    let mut fetcher = Fetcher::new(Silent::default(), mailbox, || NOW, Duration::from_secs(1));
     assert!(!fetcher.apply_commands().await);
     assert_eq!(fetcher.changed(), []);
     partition.follow(&Arc::new(PartitionImage { isr: vec![BrokerId(2)], partition_epoch: 1, ..image }));
