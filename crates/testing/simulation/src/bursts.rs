@@ -37,6 +37,8 @@ struct Burst {
     partitions: i32,
     producers: usize,
     record_bytes: usize,
+    /// Otherwise a disk may have a tiny journal or few descriptors, and latency is not judged.
+    has_real_sizes: bool,
 }
 
 pub(crate) fn run() {
@@ -47,6 +49,7 @@ pub(crate) fn run() {
         partitions: pick(&[3, 12, 48]),
         producers: pick(&[1, 4, 12]),
         record_bytes: pick(&[50_000, 200_000, 900_000]),
+        has_real_sizes: one_in(2),
     };
     info!("{burst:?}");
     let world = World::new(Plan::of_bursts());
@@ -56,7 +59,9 @@ pub(crate) fn run() {
 
 impl Burst {
     async fn play(&self, world: &World) {
-        world.nodes.iter().for_each(|node| *node.disk.borrow_mut() = Disk::of_real_size());
+        if self.has_real_sizes {
+            world.nodes.iter().for_each(|node| *node.disk.borrow_mut() = Disk::of_real_size());
+        }
         start_all(world).await;
         let flush_messages = if self.has_kafkas_durability { i64::MAX } else { 1 };
         world
@@ -91,7 +96,10 @@ impl Burst {
 
         assert_eq!(alarms()[before.1.len()..], [""; 0], "a busy disk is no cause for alarm");
         assert_eq!(leaderships(world).await, before.0, "the leaders and their epochs");
-        assert!(latency_max.get() < LATENCY_MAX, "a small record took {latency_max:?}");
+        assert!(
+            latency_max.get() < LATENCY_MAX || !self.has_real_sizes,
+            "a small record took {latency_max:?}"
+        );
         bulk.check().await;
         small.check().await;
         convergence::cluster(world).await;

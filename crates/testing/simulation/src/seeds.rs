@@ -44,7 +44,7 @@ fn calm_runs_pass() {
 
 #[test]
 fn a_burst_beyond_the_disks_bandwidth_loses_nothing_and_raises_no_alarm() {
-    Run::of(45).assert_passed();
+    [45, 68].into_iter().for_each(|seed| Run::of(seed).assert_passed());
 }
 
 #[test]
