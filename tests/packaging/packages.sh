@@ -96,7 +96,13 @@ expect "removal keeps the data" hello "$(ottla consume orders)"
 expect "removal keeps the configuration" '# mine' "$(tail -n 1 /etc/ottla/ottla.toml)"
 stop
 dpkg -P ottla > /dev/null 2>&1
-expect "what a purge leaves" '' "$(ls -d /var/lib/ottla /etc/ottla /usr/share/doc/ottla $unit 2> /dev/null || true)"
+expect "what a purge leaves" /var/lib/ottla "$(ls -d /var/lib/ottla /etc/ottla /usr/share/doc/ottla $unit 2> /dev/null || true)"
+install_package
+start $unit
+expect "a purge keeps the data" hello "$(ottla consume orders)"
+stop
+dpkg -P ottla > /dev/null 2>&1
+rm -r /var/lib/ottla
 userdel ottla
 
 echo "the package under systemd"

@@ -52,6 +52,13 @@ until [ "$(of NRestarts) $(of ActiveState)" = "1 active" ]; do sleep 0.2; done
 expect "who is killed comes back" hello "$(ottla consume orders)"
 systemctl stop ottla
 expect "how it ends" "inactive success" "$(of ActiveState) $(of Result)"
+# The unit's own bind mount of its directory must not pass for the volume.
+rm -r /var/lib/ottla
+echo '/dev/absent /var/lib/ottla ext4 nofail' >> /etc/fstab
+systemctl start --no-block ottla
+until journalctl -u ottla | grep -q 'which is not mounted'; do sleep 0.2; done
+systemctl stop ottla
+expect "what is written while the volume is missing" '' "$(ls -A /var/lib/ottla)"
 systemd-analyze --no-pager security ottla | tail -n 1
 echo "systemd installs, starts, restarts and stops it"
 END

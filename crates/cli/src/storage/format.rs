@@ -22,8 +22,9 @@ const CLUSTER_ID_BYTES_MAX: usize = 64;
 /// Formats the unformatted directories and returns the lines of a report.
 ///
 /// # Errors
-/// Fails if the options are invalid or a directory belongs to another cluster or node.
+/// Fails if the options are invalid, a directory belongs to another cluster or node, or its volume is not mounted.
 pub(crate) fn format(config: &Config, format_options: &FormatOptions) -> Result<Vec<String>, String> {
+    server::start::check_mounted(config)?;
     let levels = Levels::of(format_options, config.feature_levels())?;
     let directory_id = random_id();
     let quorum_bootstrap = quorum_bootstrap(config, format_options, directory_id)?;

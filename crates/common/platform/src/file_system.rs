@@ -3,7 +3,7 @@
 use std::fs::File;
 use std::io;
 use std::os::fd::BorrowedFd;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use rustix::fs::statvfs;
 
@@ -67,13 +67,6 @@ pub fn sync(file: &File) -> io::Result<()> {
 /// `Unsupported` or `InvalidInput` if the file system does not support it.
 pub fn exchange(one: &Path, other: &Path) -> io::Result<()> {
     Selected::exchange(one, other)
-}
-
-/// Returns the mount points that this process sees, or none if they cannot be read and in the portable implementation.
-/// White space in them stays escaped.
-#[must_use]
-pub fn mount_points() -> Vec<PathBuf> {
-    Selected::mount_points()
 }
 
 /// Returns the source, such as `/dev/sdb1`, of the mount that holds `path`. The portable implementation returns `None`.

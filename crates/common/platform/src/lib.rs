@@ -22,6 +22,7 @@ pub mod large_folios;
 pub mod limits;
 pub mod mapping;
 pub mod memory;
+pub mod mounts;
 pub mod port_holder;
 pub mod process;
 pub mod process_stat;

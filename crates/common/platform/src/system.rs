@@ -13,7 +13,7 @@ use std::fs::File;
 use std::io;
 use std::os::fd::{AsFd, BorrowedFd};
 use std::os::unix::net::SocketAddr;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::time::Duration;
 
 use memmap2::MmapRaw;
@@ -77,7 +77,7 @@ pub(crate) trait System {
     fn can_sync_file_system(file: &File) -> bool;
     fn sync_file_system(file: &File) -> io::Result<()>;
     fn exchange(one: &Path, other: &Path) -> io::Result<()>;
-    fn mount_points() -> Vec<PathBuf>;
+    fn mount_info() -> String;
     fn mount_source(path: &Path) -> Option<String>;
 
     fn send(socket: BorrowedFd<'_>, bytes: &[u8], has_more: bool) -> io::Result<usize>;

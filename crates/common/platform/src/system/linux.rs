@@ -14,7 +14,7 @@ use std::io::{self, IoSlice, IoSliceMut};
 use std::os::fd::{AsRawFd as _, BorrowedFd, OwnedFd};
 use std::os::linux::net::SocketAddrExt as _;
 use std::os::unix::net::SocketAddr;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::OnceLock;
 use std::time::Duration;
 
@@ -189,10 +189,8 @@ impl System for Linux {
         holding.max_by_key(|(_, point)| point.len()).map(|(source, _)| source)
     }
 
-    fn mount_points() -> Vec<PathBuf> {
-        let mounts = fs::read_to_string("/proc/self/mountinfo").unwrap_or_default();
-        // The fields are: ID PARENT MAJOR:MINOR ROOT MOUNT_POINT …
-        mounts.lines().filter_map(|mount| mount.split(' ').nth(4)).map(PathBuf::from).collect()
+    fn mount_info() -> String {
+        String::from_utf8_lossy(&fs::read("/proc/self/mountinfo").unwrap_or_default()).into_owned()
     }
 
     #[inline]

@@ -14,7 +14,7 @@ use std::fs::{self, File};
 use std::os::fd::{AsFd, BorrowedFd};
 use std::os::unix::fs::MetadataExt as _;
 use std::os::unix::net::SocketAddr;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::time::Duration;
 use std::{io, mem};
 
@@ -160,8 +160,8 @@ impl System for Portable {
         None
     }
 
-    fn mount_points() -> Vec<PathBuf> {
-        Vec::new()
+    fn mount_info() -> String {
+        String::new()
     }
 
     fn send(socket: BorrowedFd<'_>, bytes: &[u8], _has_more: bool) -> io::Result<usize> {
