@@ -178,15 +178,38 @@ fn bitnami_variables_form_a_secured_quorum() {
 }
 
 #[test]
-fn unknown_security_variable_fails_startup() {
+fn an_ignored_restriction_or_retention_fails_startup() {
+    for (variable, expected) in [
+        ("KAFKA_SASL_ENABLED=true", "KAFKA_SASL_ENABLED: the security setting"),
+        ("KAFKA_LOG_RETENTION_HOUR=8760", "write KAFKA_LOG_RETENTION_HOURS"),
+    ] {
+        let log =
+            Node::start(&format!("KAFKA_LISTENERS=PLAINTEXT://127.0.0.1:{}\n{variable}", free_ports(1)))
+                .refusal();
+        assert!(log.contains(expected), "{log}");
+    }
+}
+
+#[test]
+fn a_jaas_value_with_escapes_works_beside_variables_that_kafka_ignores() {
+    let mount = Mount::new();
+    let port = free_ports(1);
     let mut node = Node::start(&format!(
-        "KAFKA_LISTENERS=PLAINTEXT://127.0.0.1:{}\nKAFKA_ADMIN_PASSWORD=sesame",
-        free_ports(1)
+        r#"KAFKA_LISTENERS=EXTERNAL://localhost:{port}
+           KAFKA_LISTENER_SECURITY_PROTOCOL_MAP=EXTERNAL:SASL_SSL
+           KAFKA_SSL_KEYSTORE_LOCATION={}
+           KAFKA_SASL_ENABLED_MECHANISMS=PLAIN
+           KAFKA_SASL_MECHANISM_INTER_BROKER_PROTOCOL=PLAIN
+           KAFKA_LISTENER_NAME_EXTERNAL_PLAIN_SASL_JAAS_CONFIG={PLAIN} \ username=\"a\" password="b" \ user_a="\u0062";
+           KAFKA_LISTENER_NAME_EXTERNAL_SASL_MECHANISM=PLAIN
+           KAFKA_ADMIN_PASSWORD=sesame"#,
+        mount.path("node.pem").display()
     ));
-    wait::until("the node has exited", || node.child.try_wait().unwrap().is_some());
+    node.wait_until_started();
+    let listed = mount.list_topics(port, "PLAIN", &format!("{PLAIN} username=a password=b"));
+    assert_eq!(listed.code, Some(0), "{listed:?}");
     let log = node.log();
-    assert!(log.contains("KAFKA_ADMIN_PASSWORD: the security setting") && !log.contains("sesame"), "{log}");
-    assert!(!node.dir.path().join("data").exists());
+    assert!(log.contains("KAFKA_ADMIN_PASSWORD") && !log.contains("sesame"), "{log}");
 }
 
 /// Returns the variables of a broker for ZooKeeper, followed by `more`.

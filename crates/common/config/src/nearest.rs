@@ -32,7 +32,7 @@ const UNDECLARED: &[&str] = &[SUPER_USERS, ALLOW_EVERYONE];
 
 /// Classifies an undeclared key. In Ottla's TOML or on the command line, it is a typo and fails startup. In a
 /// source written for Kafka it may belong to a plugin, so it only causes a warning, unless
-/// `ignored_security` refuses it.
+/// `ignored_security` or `near_miss` refuses it.
 pub(super) fn classify_unknown(setting: &Setting) -> Unknown {
     let name = setting.name.as_str();
     if is_removed_key(name) {
@@ -94,6 +94,11 @@ pub fn nearest<'a>(name: &str, known: impl Iterator<Item = &'a str>) -> Option<&
         .filter(|(d, _)| *d <= limit)
         .min()
         .map(|(_, c)| c)
+}
+
+/// Returns a name in lower case and without its separators.
+pub(super) fn letters(name: &str) -> String {
+    name.to_lowercase().replace(['.', '_', '-'], "")
 }
 
 /// Computes the Levenshtein distance in bytes.

@@ -49,6 +49,20 @@ pub fn read_properties(text: &str) -> Result<Vec<(String, String)>, String> {
     entries.collect()
 }
 
+/// Decodes a value whose lines need no backslash to continue. A line break without one is kept.
+pub(super) fn multiline_value(text: &str) -> Result<String, &'static str> {
+    let mut joined = String::with_capacity(text.len());
+    for line in text.lines() {
+        joined.push_str(line.trim_start_matches(BLANKS));
+        if continues(line) {
+            joined.pop();
+        } else {
+            joined.push('\n');
+        }
+    }
+    unescape(joined.trim_end_matches('\n'))
+}
+
 const BLANKS: [char; 3] = [' ', '\t', '\u{c}'];
 
 fn continues(line: &str) -> bool {

@@ -254,12 +254,12 @@ fn zookeeper_authorizers_enforce_acls_with_a_warning() {
 
 #[test]
 fn other_variables_are_applied_or_refused() {
-    let container = Container::new(&[], &[("secret", "sesame\n")]);
+    let container = Container::new(&[], &[("secret", "ses\\ame\n")]);
     for (variable, key, expected) in [
         ("KAFKA_MAX_MESSAGE_BYTES=7", "message.max.bytes", "7"),
         ("KAFKA_LOG4J_LOGGERS=a=WARN, kafka.authorizer.logger=debug", "ottla.audit", "log"),
         ("KAFKA_LOG4J_LOGGERS=kafka.authorizer.logger=INFO", "ottla.audit", "off"),
-        ("KAFKA_SSL_KEY_PASSWORD_FILE=DIR/secret", "ssl.key.password", "sesame"),
+        ("KAFKA_SSL_KEY_PASSWORD_FILE=DIR/secret", "ssl.key.password", "ses\\ame"),
         ("KAFKA_SASL_OAUTHBEARER_ASSERTION_FILE=/a", "sasl.oauthbearer.assertion.file", "/a"),
         ("KAFKA_SSL_TRUSTSTORE_CERTIFICATES=a\\nb", "ssl.truststore.certificates", "a\nb"),
     ] {

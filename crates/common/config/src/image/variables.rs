@@ -114,7 +114,11 @@ pub(super) fn client_auth_listener(name: &str) -> Option<&str> {
 
 /// The environment, with each `<NAME>_FILE` replaced by `<NAME>` and the content of that file.
 #[derive(Clone, Default)]
-pub struct ImageVariables(Vec<(String, String)>);
+pub struct ImageVariables {
+    values: Vec<(String, String)>,
+    /// The names whose value is the content of a file.
+    from_files: Vec<String>,
+}
 
 impl ImageVariables {
     /// # Errors
@@ -136,24 +140,28 @@ impl ImageVariables {
             return Err(ConfigErrors { problems, warnings: Vec::new() });
         }
         variables.retain(|(name, _)| !from_files.contains_key(name));
-        variables.extend(from_files);
-        let mut variables = Self(variables);
+        variables.extend(from_files.clone());
+        let mut variables = Self { values: variables, from_files: from_files.into_keys().collect() };
         if let Some(path) = variables.bitnami_jaas_file() {
             let options = variables.get("KAFKA_OPTS").unwrap_or_default();
             let options = format!("{options} -D{JAAS_FILE_PROPERTY}={}", path.display());
-            variables.0.retain(|(name, _)| name != "KAFKA_OPTS");
-            variables.0.push(("KAFKA_OPTS".to_owned(), options));
+            variables.values.retain(|(name, _)| name != "KAFKA_OPTS");
+            variables.values.push(("KAFKA_OPTS".to_owned(), options));
         }
         Ok(variables)
     }
 
     pub(crate) fn all(&self) -> &[(String, String)] {
-        &self.0
+        &self.values
+    }
+
+    pub(crate) fn is_from_file(&self, name: &str) -> bool {
+        self.from_files.iter().any(|known| known == name)
     }
 
     /// Returns the variables that may name a configuration key: all but the images' own.
     pub(crate) fn others(&self) -> Vec<(String, String)> {
-        self.0.iter().filter(|(name, _)| !is_image_variable(name)).cloned().collect()
+        self.values.iter().filter(|(name, _)| !is_image_variable(name)).cloned().collect()
     }
 
     /// Returns a non-empty variable by this name or its Bitnami equivalent, such as `KAFKA_CFG_LISTENERS` for
@@ -163,7 +171,7 @@ impl ImageVariables {
         let key = name.strip_prefix("KAFKA_");
         let is_match =
             |known: &str| known == name || key.is_some() && known.strip_prefix("KAFKA_CFG_") == key;
-        let found = self.0.iter().find(|(known, value)| is_match(known) && !value.is_empty());
+        let found = self.values.iter().find(|(known, value)| is_match(known) && !value.is_empty());
         found.map(|(_, value)| value.as_str())
     }
 
@@ -207,7 +215,7 @@ impl ImageVariables {
 impl fmt::Debug for ImageVariables {
     /// Omits the values, which may be passwords.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_set().entries(self.0.iter().map(|(name, _)| name)).finish()
+        f.debug_set().entries(self.values.iter().map(|(name, _)| name)).finish()
     }
 }
 
