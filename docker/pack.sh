@@ -8,8 +8,9 @@ here=$(dirname "${BASH_SOURCE[0]}")
 source "$here/binary.sh"
 sysroot=$(sysroot_of "$program")
 mkdir -p "$root"/{usr/{bin,local/bin,libexec/entrypoint},etc/kafka/{docker,secrets},opt/{kafka/bin,bitnami/kafka}} \
-  "$root"/{mnt/shared/config,var/lib/kafka/{data,tables},bitnami/kafka/{config,data},tmp}
-chmod -R g=u "$root"/{etc/kafka,var/lib/kafka,bitnami}
+  "$root"/{mnt/shared/config,var/lib/kafka/{data,tables},bitnami/kafka/{config,data},tmp/{kafka-logs,kraft-combined-logs}}
+# A new volume takes the owner and the mode of the image's directory at its mount point.
+chmod -R g=u "$root"/{etc/kafka,var/lib/kafka,bitnami,tmp}
 chmod 1777 "$root/tmp"
 install_stripped "$program" "$root/usr/local/bin/ottla"
 # Under these names, the binary acts as the image's ENTRYPOINT and as its default command.

@@ -7,6 +7,7 @@
 //! - The variables that are not configuration keys are listed in `config/src/image/variables.rs`.
 
 mod commands;
+mod data_dir;
 mod format;
 pub(super) mod launcher;
 mod mounts;
@@ -20,6 +21,7 @@ use logging::output::complain;
 
 use super::peers::{self, Spelling};
 use super::{EXIT_FAILED, EXIT_USAGE, report, serve};
+use data_dir::DataDirs;
 
 /// Returns whether the program was invoked under the name of the image's script.
 pub(super) fn is_called_as_script(program: &Path) -> bool {
@@ -28,20 +30,28 @@ pub(super) fn is_called_as_script(program: &Path) -> bool {
 }
 
 pub(super) fn run(arguments: &[String]) -> ExitCode {
-    let (config, variables) = match load(arguments) {
+    let data_dirs = DataDirs::inspect();
+    let (config, variables) = match load(arguments, &data_dirs) {
         Ok(loaded) => loaded,
         Err(code) => return code,
     };
     logging::init_logging();
     set_log_levels(&variables);
     mounts::log_skipped_init_scripts();
+    if let Some(unused) = data_dirs.overlooked(&config) {
+        tracing::warn!(
+            unused,
+            log_dirs = ?config.log_dirs(),
+            "a directory with a volume or a cluster is not used; to use it, move the data there or set KAFKA_LOG_DIRS"
+        );
+    }
     let prefix = if variables.get("KAFKA_CFG_ZOOKEEPER_CONNECT").is_some() { "KAFKA_CFG_" } else { "KAFKA_" };
     if let Err(error) = peers::check(&config, Spelling::Variables(prefix)) {
         complain(&format!("error: {error}"));
         return ExitCode::from(EXIT_USAGE);
     }
-    if let Err(error) =
-        mounts::check_owners(&config).and_then(|()| format::format_directories(&config, &variables))
+    if let Err(error) = mounts::check_owners(&config, &data_dirs)
+        .and_then(|()| format::format_directories(&config, &variables))
     {
         complain(&format!("error: {error}"));
         return ExitCode::from(EXIT_FAILED);
@@ -50,7 +60,7 @@ pub(super) fn run(arguments: &[String]) -> ExitCode {
 }
 
 /// Loads the container's configuration. Prints any errors and returns the exit code.
-fn load(arguments: &[String]) -> Result<(Config, ImageVariables), ExitCode> {
+fn load(arguments: &[String], data_dirs: &DataDirs) -> Result<(Config, ImageVariables), ExitCode> {
     let usage = |error: &str| {
         complain(&format!("error: {error}"));
         ExitCode::from(EXIT_USAGE)
@@ -70,8 +80,9 @@ fn load(arguments: &[String]) -> Result<(Config, ImageVariables), ExitCode> {
     };
     commands::assign_outputs(&read(&environment)?, &mut environment).map_err(|error| usage(&error))?;
     let variables = read(&environment)?;
-    let sources = sources::sources(environment, &variables, &|path| path.exists(), &sources::is_in_volume);
+    let sources = sources::sources(environment, &variables, &|path| path.exists(), data_dirs.choose());
     let config = Config::load(&sources).map_err(|errors| report(&errors))?;
+    data_dirs.check(&config).map_err(|error| usage(&error))?;
     if !config.has_role(BROKER) && variables.get("KAFKA_ADVERTISED_LISTENERS").is_some() {
         return Err(usage("KAFKA_ADVERTISED_LISTENERS is not supported on a KRaft controller."));
     }

@@ -272,6 +272,7 @@ impl ConfigArgs {
             environment,
             overrides: self.overrides,
             data_dir: self.data_dir,
+            is_in_image: docker::launcher::is_in_image(),
             ..Sources::default()
         }
     }

@@ -12,6 +12,11 @@ use logging::output::complain;
 const EXIT_NOT_EXECUTABLE: u8 = 126;
 const EXIT_NOT_FOUND: u8 = 127;
 
+/// Returns whether this process runs in the image, whichever command started it.
+pub(crate) fn is_in_image() -> bool {
+    Path::new("/usr/libexec/entrypoint/ottla").is_symlink()
+}
+
 /// Runs the container's command. Returns `None` if the program is not the launcher, or if the arguments are for `ottla`.
 pub(crate) fn maybe_launch() -> Option<ExitCode> {
     let mut arguments = std::env::args_os();

@@ -8,6 +8,7 @@ use std::path::Path;
 use config::Config;
 use platform::process::user_id;
 
+use super::data_dir::{self, DataDirs};
 use crate::storage::format::directories;
 
 /// The directory whose scripts Bitnami's image runs before its first start.
@@ -29,25 +30,22 @@ pub(super) fn log_skipped_init_scripts() {
 ///
 /// # Errors
 /// No directory is writable. If only some are, the node decides whether it can run without the others.
-pub(super) fn check_owners(config: &Config) -> Result<(), String> {
+pub(super) fn check_owners(config: &Config, data_dirs: &DataDirs) -> Result<(), String> {
     let problems: Option<Vec<String>> =
-        directories(config).iter().map(|dir| ownership_problem(dir)).collect();
+        directories(config).iter().map(|dir| ownership_problem(dir, data_dirs)).collect();
     problems.map_or(Ok(()), |problems| Err(problems.join("\n")))
 }
 
-fn ownership_problem(dir: &Path) -> Option<String> {
+fn ownership_problem(dir: &Path, data_dirs: &DataDirs) -> Option<String> {
     let (existing, owner) = dir.ancestors().find_map(|dir| Some((dir, dir.metadata().ok()?.uid())))?;
     let user = user_id();
     if owner == user || !is_write_denied(existing) {
         return None;
     }
-    let remedy = if super::sources::is_in_volume(existing) {
+    let remedy = if data_dirs.holder(existing).is_some() {
         format!("run `chown -R {user}` on the mounted directory, or run the container as user {owner}")
     } else {
-        format!(
-            "keep the data in {}, or mount a directory that belongs to user {user}",
-            super::sources::DATA_DIR
-        )
+        format!("keep the data in {}, or mount a directory that belongs to user {user}", data_dir::DEFAULT)
     };
     Some(format!(
         "failed to write to {}: {} belongs to user {owner}, and the container runs as user {user}\n    {remedy}",
