@@ -44,6 +44,7 @@ find_missing() {
     IFS=: read -r requirement program package <<< "$entry"
     command -v "$program" > /dev/null || lacks "$requirement" "$package"
   done
+  [ -x "$cache/helm/bin/helm" ] || command -v micromamba > /dev/null || lacks helm ''
   "$python" -c 'import venv, ensurepip' 2> /dev/null || lacks python ''
   compgen -G '/usr/lib/*/faketime/libfaketimeMT.so.1' > /dev/null || compgen -G '/usr/lib*/faketime/libfaketimeMT.so.1' > /dev/null ||
     lacks faketime libfaketime

@@ -78,6 +78,14 @@ impl Tool {
         Self::module("venv", &format!("faults.{module}"))
     }
 
+    /// A module of `tests/packaging`, which starts its own nodes, and renders the chart with the installed Helm.
+    #[must_use]
+    pub fn packaging(module: &str) -> Self {
+        let mut tool = Self::module("venv", &format!("packaging.{module}"));
+        tool.command.env("HELM", cache().join("helm/bin/helm"));
+        tool
+    }
+
     /// A module of `tests/progress`, which starts its own nodes.
     #[must_use]
     pub fn progress(module: &str) -> Self {
