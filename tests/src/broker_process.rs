@@ -89,6 +89,13 @@ impl BrokerProcess {
         )
     }
 
+    /// Like [`Self::start_on`], through a command that runs the binary with its further arguments. A restart does not use it.
+    #[must_use]
+    pub fn start_by(command: Command, dir: &Path, overrides: &[&str]) -> Self {
+        let overrides = overrides.iter().map(ToString::to_string).collect();
+        Self::launch_by(command, DataDir::Given(dir.to_path_buf()), overrides, free_ports(1))
+    }
+
     fn launch(data: DataDir, overrides: Vec<String>, port: u16) -> Self {
         Self::launch_by(Command::new(binary()), data, overrides, port)
     }

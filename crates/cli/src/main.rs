@@ -7,6 +7,9 @@ fn main() -> ExitCode {
     if cfg!(target_feature = "crt-static") {
         platform::resolver::avoid_shared_libraries();
     }
+    if storage::fs::access::is_arbitrary_user() {
+        platform::process::unmask_group_write();
+    }
     let environment: Vec<(String, String)> = std::env::vars_os()
         .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)))
         .collect();

@@ -2,6 +2,7 @@
 
 use std::fs::{self, File};
 use std::io::{self, Read, Seek, SeekFrom, Write};
+use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::Path;
 use std::sync::Arc;
 
@@ -38,7 +39,7 @@ pub(crate) fn new_scratch(node: &Node) -> NewScratch {
         let dir = dir.ok_or_else(|| io::Error::other("every log directory is offline"))?.path();
         check_space(dir).map_err(io::Error::other)?;
         let path = dir.join(format!(".table-scratch-{:016x}", rand::random::<u64>()));
-        let file = File::options().read(true).write(true).create_new(true).open(&path)?;
+        let file = File::options().read(true).write(true).create_new(true).mode(0o600).open(&path)?;
         fs::remove_file(path)?;
         Ok(Box::new(ScratchFile(Some(file))))
     })

@@ -1,5 +1,6 @@
 //! What all tables of a broker share: the store, the external catalog, and the calls to other nodes.
 
+use std::os::unix::fs::DirBuilderExt as _;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -94,7 +95,10 @@ impl Host {
                 let dir =
                     self.node.config.log_dirs().first().map_or_default(|dir| dir.join(LOCAL_TABLES_DIR));
                 let open = move || {
-                    let created = std::fs::create_dir_all(&dir)
+                    let created = std::fs::DirBuilder::new()
+                        .recursive(true)
+                        .mode(0o770)
+                        .create(&dir)
                         .and_then(|()| std::fs::File::open(dir.join(".."))?.sync_all());
                     let dir = created
                         .and_then(|()| dir.canonicalize())

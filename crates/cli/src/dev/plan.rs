@@ -215,7 +215,9 @@ impl Plan {
 
 /// Creates the directory in which all nodes keep tables, and returns its URL.
 fn create_table_storage(dir: &Path) -> Result<String, String> {
-    let created = std::fs::create_dir_all(dir).and_then(|()| dir.canonicalize());
+    let created = storage::fs::access::create_dir_all(dir)
+        .and_then(|()| storage::fs::access::restrict_root(dir, |_| true))
+        .and_then(|_| dir.canonicalize());
     let dir = created.map_err(|error| format!("failed to create {}: {error}", dir.display()))?;
     let encode = |&byte: &u8| {
         let is_plain = byte.is_ascii_alphanumeric() || b"/-_.".contains(&byte);

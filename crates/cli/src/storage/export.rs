@@ -10,7 +10,7 @@ use clap::Args;
 use config::{Config, keys};
 use controller::{Compatibility, MetadataExport};
 use node::clock;
-use storage::fs::{Fs, RealFs};
+use storage::fs::{Fs, RealFs, access};
 use storage::log_manager::StoppedDir;
 
 use super::ConfigArgs;
@@ -173,7 +173,8 @@ fn copy(
     if !is_free {
         return Err(format!("{} is not empty: specify a new directory", to.display()));
     }
-    std::fs::create_dir_all(to).map_err(|error| format!("{}: {error}", to.display()))?;
+    let created = access::create_dir_all(to).and_then(|()| access::restrict_root(to, |_| true));
+    created.map_err(|error| format!("{}: {error}", to.display()))?;
     let to = to.canonicalize().map_err(|error| format!("{}: {error}", to.display()))?;
     let place = |number: usize| if dirs.len() == 1 { to.clone() } else { to.join((number + 1).to_string()) };
     let metadata_dir = config.metadata_log_dir();

@@ -4,7 +4,8 @@
 use std::process::Child;
 use std::{fs, io, mem, ptr};
 
-use rustix::process::{Pid, Signal, geteuid, getpid, kill_process};
+use rustix::fs::Mode;
+use rustix::process::{Pid, Signal, getegid, geteuid, getpid, kill_process, umask};
 
 use crate::system::{Selected, System as _};
 
@@ -12,6 +13,18 @@ use crate::system::{Selected, System as _};
 #[must_use]
 pub fn user_id() -> u32 {
     geteuid().as_raw()
+}
+
+/// Returns the effective group ID.
+#[must_use]
+pub fn group_id() -> u32 {
+    getegid().as_raw()
+}
+
+/// Changes the umask so that the group may write new files, if it may read them. Call this before any other thread starts.
+pub fn unmask_group_write() {
+    let mask = umask(Mode::RWXG | Mode::RWXO);
+    umask(if mask.contains(Mode::RGRP) { mask } else { mask - Mode::WGRP });
 }
 
 /// Counts the open file descriptors. This takes time in proportion to their number.

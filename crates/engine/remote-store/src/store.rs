@@ -5,6 +5,7 @@ mod clean_up;
 mod copy;
 mod exact_read;
 mod inventory;
+mod local_access;
 mod marker;
 mod names;
 mod read;

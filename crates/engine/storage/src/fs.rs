@@ -8,6 +8,7 @@
 //!
 //! Threads that serve connections may only make calls that do not block on the disk; see [`serving`].
 
+pub mod access;
 mod device;
 mod disk_backlog;
 mod file_cache;
@@ -117,6 +118,8 @@ pub trait Fs: Send + Sync + Debug {
     /// # Errors
     /// The OS error. An existing directory is not an error.
     fn create_dir_all(&self, path: &Path) -> io::Result<()>;
+    /// Removes other users' access to an existing log directory, as far as this user may; see [`access`].
+    fn restrict_log_dir(&self, _path: &Path) {}
     /// # Errors
     /// The OS error. An open file stays readable after it is removed.
     fn remove_file(&self, path: &Path) -> io::Result<()>;

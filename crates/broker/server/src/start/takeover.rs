@@ -36,6 +36,7 @@ fn take_over_metadata(config: &Config, fs: &Arc<dyn Fs>, dir: &Path) -> Result<(
     if !config.has_role(CONTROLLER) {
         let kept = node.archive_observed_log(&**fs, dir).map_err(|error| error.to_string())?;
         if let Some(kept) = kept {
+            fs.restrict_log_dir(dir);
             tracing::info!(kept = %kept.display(), "archived Apache Kafka's copy of the metadata log; remove it once you no longer need to roll back");
         }
         return Ok(());

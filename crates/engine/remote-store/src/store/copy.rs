@@ -47,6 +47,7 @@ impl RemoteStore {
         files: SegmentFiles,
     ) -> Result<u64, RemoteError> {
         let store_id = self.check().await?;
+        self.inner.create_local_folder(partition).await;
         let path = self.inner.path_of(partition, segment, LOG);
         let copying =
             Copying { inner: &self.inner, path: &path, size: segment.size_bytes.into(), log: files.log };

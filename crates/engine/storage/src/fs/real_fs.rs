@@ -3,7 +3,7 @@
 use std::fs;
 use std::io::{self, IoSlice};
 use std::os::fd::{AsFd, BorrowedFd};
-use std::os::unix::fs::{FileExt, MetadataExt};
+use std::os::unix::fs::{FileExt, MetadataExt, OpenOptionsExt};
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
@@ -19,7 +19,7 @@ use platform::{Errno, file_system, inode_marker, large_folios};
 use super::file_cache::Descriptor;
 use super::map_cache::{FileMaps, MapCache};
 use super::serving::{self, refuse};
-use super::{BackgroundWrite, File, FileCache, Fs, Open, Viewed, WriteCounter, WriteQueue, ZEROS};
+use super::{BackgroundWrite, File, FileCache, Fs, Open, Viewed, WriteCounter, WriteQueue, ZEROS, access};
 
 /// Enough space for roughly ten thousand metadata changes.
 const RESERVE_BYTES: u64 = 8 << 20;
@@ -46,6 +46,8 @@ pub struct RealFs {
     spare: Arc<RwLock<Option<fs::File>>>,
     /// See [`RealFs::ephemeral`].
     is_ephemeral: bool,
+    /// Whether a command works on the directory of a node, which may run as another user.
+    is_of_command: bool,
 }
 
 /// Measures flush rounds.
@@ -63,6 +65,7 @@ impl Default for RealFs {
             write_queue: None,
             spare,
             is_ephemeral: false,
+            is_of_command: true,
         }
     }
 }
@@ -71,14 +74,14 @@ impl RealFs {
     /// Creates the file system of a node. Without a `write_queue`, threads write the flush journals.
     #[must_use]
     pub fn of_node(observer: Arc<dyn FlushObserver>, write_queue: Option<Arc<WriteQueue>>) -> Self {
-        Self { observer: Some(observer), write_queue, ..Self::default() }
+        Self { observer: Some(observer), write_queue, is_of_command: false, ..Self::default() }
     }
 
     /// Creates a file system for data that is deleted when the process exits. Syncs do nothing, so **nothing becomes durable**, and no
     /// disk space is reserved.
     #[must_use]
     pub fn ephemeral() -> Self {
-        Self { is_ephemeral: true, ..Self::default() }
+        Self { is_ephemeral: true, is_of_command: false, ..Self::default() }
     }
 
     /// Creates a file system that keeps its maps in `maps`, and not in the process-wide cache.
@@ -139,9 +142,12 @@ impl Fs for RealFs {
         match how {
             Open::Read => &mut options,
             Open::Write => options.write(true),
-            Open::CreateNew => options.write(true).create_new(true),
+            Open::CreateNew => options.write(true).create_new(true).mode(access::file_mode(path)),
         };
         let file = self.with_descriptor(|| platform::file::open_without_access_times(&options, path))?;
+        if how == Open::CreateNew && self.is_of_command {
+            access::inherit_owner(path);
+        }
         Ok(self.wrap(file))
     }
 
@@ -158,7 +164,19 @@ impl Fs for RealFs {
 
     fn create_dir_all(&self, path: &Path) -> io::Result<()> {
         refuse("create_dir_all");
-        fs::create_dir_all(path)
+        let inherits_owner = self.is_of_command && !path.exists();
+        access::create_dir_all(path)?;
+        if inherits_owner {
+            access::inherit_owner(path);
+        }
+        Ok(())
+    }
+
+    fn restrict_log_dir(&self, path: &Path) {
+        refuse("restrict_log_dir");
+        if let Err(error) = access::restrict_log_dir(path) {
+            tracing::warn!(log_dir = %path.display(), %error, "failed to remove other users' access to a log directory");
+        }
     }
 
     fn remove_file(&self, path: &Path) -> io::Result<()> {

@@ -100,6 +100,10 @@ impl Fs for WatchedFs {
         self.watch(path, || self.inner.create_dir_all(path))
     }
 
+    fn restrict_log_dir(&self, path: &Path) {
+        self.run_lengthy(path, || self.inner.restrict_log_dir(path));
+    }
+
     fn remove_file(&self, path: &Path) -> io::Result<()> {
         self.run_lengthy(path, || self.inner.remove_file(path))
     }

@@ -108,6 +108,7 @@ impl LogDir {
 
     fn load(&mut self, fs: &Arc<dyn Fs>, journal_dir: Option<PathBuf>) -> io::Result<()> {
         let path = &self.path;
+        fs.restrict_log_dir(path);
         self.provenance = Provenance::detect(&**fs, path)?;
         self.room = Room::of(fs, path)?;
         // Before the marker is consumed, so that a refusal changes nothing.

@@ -16,7 +16,7 @@ use crate::checkpoint::{
     LOG_START_OFFSET_CHECKPOINT, RECOVERY_POINT_CHECKPOINT, REPLICATION_OFFSET_CHECKPOINT, load_offsets,
 };
 use crate::epoch_cache::LEADER_EPOCH_CHECKPOINT;
-use crate::fs::Fs;
+use crate::fs::{Fs, access};
 use crate::location::{LOG_SUFFIX, parse_file_name};
 use crate::log_manager::{CLEAN_SHUTDOWN, parse_dir_name};
 use crate::meta_properties::META_PROPERTIES;
@@ -93,7 +93,7 @@ fn read_dir(path: &Path) -> Result<Vec<OsString>, StoppedDirError> {
 }
 
 fn make_dir(path: &Path) -> Result<(), StoppedDirError> {
-    fs::create_dir_all(path).map_err(|source| failed(path, source))
+    access::create_dir_all(path).map_err(|source| failed(path, source))
 }
 
 fn copy_file(from: &Path, to: &Path) -> Result<(), StoppedDirError> {
