@@ -115,6 +115,14 @@ def a_service_has_a_name_and_missing_groups_are_logged(cluster: SharedCluster, p
     until(lambda: "no name is in sub, and the token has the claims aud," in cluster.logs(), 60, "a broker lists the claims")
 
 
+def an_account_cannot_sign_on_as_a_local_user(cluster: SharedCluster, provider: Provider) -> None:
+    provider.claims["ANONYMOUS"] = {}
+    browser = Browser(cluster)
+    refused = browser.ask(1, browser.visit_provider(provider, "ANONYMOUS"))
+    assert refused.status == 401 and browser.ask(1, "/api/session").status == 401, refused
+    until(lambda: "the name of a local user" in cluster.logs(), 60, "a broker logs the reason")
+
+
 def the_command_line_logs_in(cluster: SharedCluster, provider: Provider) -> None:
     settings = f"security.protocol=SASL_PLAINTEXT sasl.oauthbearer.issuer.url={provider.url} sasl.oauthbearer.client.id=cli"
     Shell(cluster, []).says(f"profile create work bootstrap.servers={cluster.for_clients} {settings}")
@@ -154,6 +162,7 @@ def main() -> None:
         cluster.settle()
         bad_callbacks_fail(cluster, provider)
         sessions_follow_the_provider(cluster, provider)
+        an_account_cannot_sign_on_as_a_local_user(cluster, provider)
         the_command_line_logs_in(cluster, provider)
         a_service_has_a_name_and_missing_groups_are_logged(cluster, provider)
         logs = cluster.logs()

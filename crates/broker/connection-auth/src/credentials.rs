@@ -23,10 +23,35 @@ static SECRET: LazyLock<[u8; 32]> = LazyLock::new(rand::random);
 /// Number of credentials sampled to give an unknown user a realistic SCRAM iteration count.
 const CREDENTIALS_SAMPLED_MAX: usize = 16;
 
+impl SaslState {
+    /// Returns whether a token with this name would be taken for a user who authenticates in another way.
+    pub(super) fn is_local_user(&self, name: &str) -> bool {
+        self.local_users.as_ref().is_some_and(|users| users.contains(name) || self.is_scram_user(name))
+    }
+
+    fn is_scram_user(&self, name: &str) -> bool {
+        let image = self.live.image();
+        let mechanisms = [ScramMechanism::Sha256, ScramMechanism::Sha512];
+        mechanisms.iter().any(|mechanism| image.scram_credential(name, mechanism.id()).is_some())
+    }
+
+    /// Returns the values behind a token's refusal, for the log, or an empty string.
+    pub(super) fn token_detail(&self, token: &str) -> String {
+        let Some(tokens) = &self.tokens else { return String::new() };
+        match tokens.owner(token) {
+            Ok(owner) => format!("the token names user {}", owner.user),
+            Err(_) => tokens.mismatch(token),
+        }
+    }
+}
+
 impl Credentials for SaslState {
     fn token(&self, token: &str) -> Result<TokenOwner, TokenFault> {
         let tokens = self.tokens.as_ref().ok_or(TokenFault::UnknownKey)?;
         let owner = tokens.owner(token)?;
+        if self.is_local_user(&owner.user) {
+            return Err(TokenFault::LocalUser);
+        }
         if !owner.groups.is_empty() && self.live.image().check_brokers_have(FeatureLevel::GOVERNANCE).is_err()
         {
             return Err(TokenFault::GroupsUnsupported);
@@ -67,8 +92,7 @@ impl Credentials for SaslState {
                 ScramKeys { stored_key: known.stored_key.clone(), server_key: known.server_key.clone() };
             return (Credential { salt: known.salt.clone(), iterations: known.iterations, keys }, None);
         }
-        let others = [ScramMechanism::Sha256, ScramMechanism::Sha512];
-        let has_other = others.iter().any(|other| image.scram_credential(user, other.id()).is_some());
+        let has_other = self.is_scram_user(user);
         let mut looked_at = image.scram_credentials().take(CREDENTIALS_SAMPLED_MAX);
         let real = looked_at.find(|(_, id, _)| *id == mechanism.id());
         let iterations = real.map_or(ITERATIONS_MIN, |(_, _, credential)| credential.iterations);

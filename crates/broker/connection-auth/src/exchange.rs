@@ -48,10 +48,10 @@ impl ServerExchange {
         match self {
             Self::Text(exchange, detail) => {
                 let step = text_step(exchange, &token, state).await;
-                if let (Ok(Step::Challenge(_)), Some(tokens)) = (&step, &state.tokens)
+                if let Ok(Step::Challenge(_)) = &step
                     && let Some(bearer) = bearer_token(&token)
                 {
-                    *detail = tokens.mismatch(bearer);
+                    *detail = state.token_detail(bearer);
                 }
                 step.map(Progress::from)
                     .map_err(|refused| Failure { refused, detail: std::mem::take(detail) })

@@ -30,7 +30,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::{BufMut as _, Bytes, BytesMut};
-use config::SaslConfig;
+use config::{LocalUsers, SaslConfig};
 use model::{ErrorCode, clamp};
 use network::connection::{Reply, Service};
 use network::counters::requests::RequestStamp;
@@ -78,6 +78,8 @@ pub(crate) struct SaslState {
     live: Arc<LiveConfigs>,
     /// Token validation for OAUTHBEARER, if enabled.
     tokens: Option<Tokens>,
+    /// The names that a token must not have, besides those of SCRAM users. `None` if tokens have a name prefix.
+    local_users: Option<LocalUsers>,
     /// Ticket validation for GSSAPI, if enabled.
     kerberos: Option<Arc<Acceptor>>,
     auth_log: Arc<AuthenticationLog>,

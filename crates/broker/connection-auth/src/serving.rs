@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use config::{Config, Listener, SaslConfig, TlsConfig};
+use config::{Config, Listener, LocalUsers, SaslConfig, TlsConfig};
 use futures_util::FutureExt as _;
 use network::connection;
 use network::kerberos::Acceptor;
@@ -72,8 +72,11 @@ impl Authenticator {
         let sasl_state = if protocol.has_sasl() {
             let (sasl, kerberos) = run_blocking(|| self.sasl(name))?;
             let tokens = sasl.tokens.as_ref().map(|config| Tokens::start(config, name)).transpose()?;
+            let lacks_prefix = sasl.tokens.as_ref().is_some_and(|config| !config.has_name_prefix);
+            let local_users =
+                lacks_prefix.then(|| run_blocking(|| LocalUsers::new(&self.live.listeners_config())));
             let (live, auth_log) = (Arc::clone(&self.live), Arc::clone(&auth_log));
-            Some(Arc::new(SaslState { sasl, live, tokens, kerberos, auth_log }))
+            Some(Arc::new(SaslState { sasl, live, tokens, local_users, kerberos, auth_log }))
         } else {
             None
         };

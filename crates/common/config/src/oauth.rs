@@ -30,6 +30,8 @@ pub struct TokenConfig {
     /// TLS settings for the JWKS request.
     pub tls: TlsConfig,
     pub rules: TokenRules,
+    /// Whether `ottla.oauth.name.prefix` is set. An empty one declares that equal names mean the same user.
+    pub has_name_prefix: bool,
     /// Names of the JAAS options that have no effect, for a warning.
     pub ignored_options: Vec<String>,
 }
@@ -69,7 +71,8 @@ impl TokenConfig {
         let ignored_options = module.map_or_default(|module| options::ignored(module, is_https));
         let mut tls = provider_tls(module)?;
         tls.truststore = tls.truststore.or_else(|| jvm_truststore(own.config()));
-        Ok(Self { jwks, schedule, tls, rules: rules(own)?, ignored_options })
+        let has_name_prefix = find(own, keys::OTTLA_OAUTH_NAME_PREFIX)?.text().is_some();
+        Ok(Self { jwks, schedule, tls, rules: rules(own)?, has_name_prefix, ignored_options })
     }
 }
 

@@ -97,6 +97,8 @@ pub enum TokenFault {
     GroupsElsewhere,
     #[error("it has groups, but a broker of the cluster runs a release that would ignore them")]
     GroupsUnsupported,
+    #[error("its user has the name of a local user; set ottla.oauth.name.prefix to tell the two apart")]
+    LocalUser,
 }
 
 impl TokenFault {

@@ -88,7 +88,7 @@ impl Verifier {
                 let current = image.scram_credential(&login.principal.name, mechanism.id());
                 current.is_some_and(|current| current.stored_key == *stored_key)
             }
-            Proof::Token(ends_s) => now_s() < *ends_s,
+            Proof::Token(ends_s) => now_s() < *ends_s && !self.state.is_local_user(&login.principal.name),
         };
         is_valid.then(|| owner(login))
     }
@@ -109,9 +109,9 @@ impl Verifier {
 
     /// Returns details of refused credentials for the log, or an empty string.
     pub(super) fn refusal_detail(&self, scheme: Scheme, credentials: &str) -> String {
-        match (scheme, &self.state.tokens) {
-            (Scheme::Bearer, Some(tokens)) => tokens.mismatch(credentials),
-            _ => String::new(),
+        match scheme {
+            Scheme::Bearer => self.state.token_detail(credentials),
+            Scheme::Basic => String::new(),
         }
     }
 

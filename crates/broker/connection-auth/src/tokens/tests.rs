@@ -60,7 +60,7 @@ fn config(jwks: JwksLocation) -> TokenConfig {
     let hour = Duration::from_hours(1);
     let schedule = JwksSchedule { refresh: hour, backoff: hour, backoff_max: hour };
     let tls = config::provider_tls(None).unwrap();
-    TokenConfig { jwks, schedule, tls, rules: rules(), ignored_options: Vec::new() }
+    TokenConfig { jwks, schedule, tls, rules: rules(), has_name_prefix: false, ignored_options: Vec::new() }
 }
 
 #[test]

@@ -187,7 +187,8 @@ config_keys! {
     OTTLA_OAUTH_GROUPS_CLAIM = "ottla.oauth.groups.claim", string().medium();
     /// A synonym of ottla.oauth.groups.claim.
     CONFLUENT_OAUTH_GROUPS_CLAIM_NAME = "confluent.oauth.groups.claim.name", string().low();
-    /// Text that is put before the names of a token's user and groups, so that those of two identity providers differ.
+    /// Text that is put before the names of a token's user and groups, so that they differ from local users and those of other
+    /// identity providers. While it is unset, a token with a local user's name is refused. If it is empty, the token is that user.
     OTTLA_OAUTH_NAME_PREFIX = "ottla.oauth.name.prefix", string().low();
     /// URL from which this broker requests its token.
     SASL_OAUTHBEARER_TOKEN_ENDPOINT_URL = "sasl.oauthbearer.token.endpoint.url",
