@@ -22,9 +22,15 @@ use crate::running::{Host, Running, RunningMirrors};
 use crate::settings::Patterns;
 use crate::source_api::Fence;
 use crate::update::{Change, TopicRef, Update};
-use crate::{calls, status};
+use crate::{calls, exposure, status};
 
 const PROMOTION_TIMEOUT_MS_MAX: u64 = 24 * 3_600_000;
+
+/// How the source mirrors promoted topics back.
+struct Reverse {
+    connection: Connection,
+    allows_exposure: bool,
+}
 
 /// Returns the topics that the change concerns.
 pub(crate) async fn change(
@@ -32,7 +38,11 @@ pub(crate) async fn change(
     running: &RunningMirrors,
     request: mirrors::Change,
 ) -> Result<Vec<String>, ApiError> {
-    let mirrors::Change { mirror: name, action, patterns, dry_run } = request;
+    let mirrors::Change { mirror: name, action, patterns, dry_run, allows_exposure } = request;
+    if !allows_exposure {
+        let known = running.get(&name).map(|running| running.definition());
+        exposure::check(&host.node, &action, known.as_ref().map(|it| &it.source.connection))?;
+    }
     let mut image = newest_image(&host.node).await?;
     if let Action::Create { connection, settings, failback } = action {
         return Box::pin(create::create(&host.node, &name, connection, settings, failback, dry_run)).await;
@@ -85,6 +95,7 @@ pub(crate) async fn change(
                 is_draining: false,
                 is_whole: is_whole_promotion,
             };
+            let reverse = reverse.map(|connection| Reverse { connection, allows_exposure });
             return Box::pin(promote(&running, promotion, reverse, &selected, dry_run)).await.map(|()| names);
         }
         _ => return Err(ApiError::new(ErrorCode::UnsupportedVersion, "The action is unknown.")),
@@ -122,7 +133,7 @@ fn not_promoted(reason: &str) -> ApiError {
 async fn promote(
     running: &Arc<Running>,
     promotion: Promotion,
-    reverse: Option<Connection>,
+    reverse: Option<Reverse>,
     selected: &Selected,
     dry_run: bool,
 ) -> Result<(), ApiError> {
@@ -148,8 +159,8 @@ async fn promote(
         let checked = promotion::check_dry_run(running, promotion.is_reverse, selected).await;
         checked.map_err(|reason| not_promoted(&reason))?;
     }
-    if let Some(connection) = reverse
-        && let Err(error) = fence_source(running, connection, promotion.id, selected).await
+    if let Some(reverse) = reverse
+        && let Err(error) = fence_source(running, reverse, promotion.id, selected).await
     {
         // A fence that has taken effect all the same is lifted when the source sees that the promotion is over.
         update(Change::CancelPromotion { id: promotion.id, reason: calls::reason(error.clone()) }).await?;
@@ -200,7 +211,7 @@ async fn failed_partitions(running: &Arc<Running>, selected: &Selected) -> Vec<(
 
 async fn fence_source(
     running: &Running,
-    connection: Connection,
+    Reverse { connection, allows_exposure }: Reverse,
     promotion: i64,
     selected: &Selected,
 ) -> Result<(), ApiError> {
@@ -210,6 +221,7 @@ async fn fence_source(
         settings: definition.mirror.settings.clone(),
         cluster_id: running.node().image().cluster_id().to_string(),
         connection,
+        allows_exposure,
         promotion,
         topics: selected
             .iter()

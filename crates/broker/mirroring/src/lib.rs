@@ -21,6 +21,7 @@ mod commands;
 mod copier;
 mod decide;
 mod discovery;
+mod exposure;
 mod forward;
 mod group_sync;
 mod handover;

@@ -67,6 +67,9 @@ pub(crate) struct Fence {
     /// The sender's cluster, and how to connect to it.
     pub(crate) cluster_id: String,
     pub(crate) connection: Connection,
+    /// See [`mirrors::Change::allows_exposure`].
+    #[serde(default)]
+    pub(crate) allows_exposure: bool,
     pub(crate) promotion: i64,
     /// Name, id in the source, and id of the copy.
     pub(crate) topics: Vec<(String, String, String)>,

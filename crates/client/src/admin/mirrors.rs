@@ -20,6 +20,9 @@ pub struct Change {
     /// Regular expressions that match whole topic names. None selects all topics.
     pub patterns: Vec<String>,
     pub dry_run: bool,
+    /// Lets the change open a source that needs credentials to anonymous clients of its target.
+    #[serde(default)]
+    pub allows_exposure: bool,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -149,6 +152,18 @@ pub async fn change(cluster: &Cluster, change: &Change) -> Result<Vec<String>, C
 /// The source or the broker cannot be read.
 pub async fn verify(cluster: &Cluster, target: Target<'_>, part: &Verify) -> Result<Verified, ClientError> {
     call(cluster, target, operation::VERIFY, part).await
+}
+
+/// Returns whether the cluster reads groups from tokens, or `None` if it is not Ottla.
+///
+/// # Errors
+/// The cluster is unreachable, or the caller may not describe it.
+pub async fn reads_groups(cluster: &Cluster) -> Result<Option<bool>, ClientError> {
+    let query = serde_json::json!({ "Links": [] });
+    match call::<serde_json::Value>(cluster, Target::Any, operation::ASK_SOURCE, &query).await {
+        Err(ClientError::UnsupportedVersion { .. }) => Ok(None),
+        state => Ok(state?["ignores_groups"].as_bool().map(|ignores| !ignores)),
+    }
 }
 
 /// Makes any call of the Mirroring API.

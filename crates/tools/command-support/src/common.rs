@@ -37,7 +37,7 @@ pub struct Common {
     pub no_color: bool,
     /// Do not ask for confirmation of destructive actions
     #[arg(short, long, help_heading = OUTPUT_HEADING)]
-    yes: bool,
+    pub yes: bool,
     /// Show what would be done, and change nothing
     #[arg(long, help_heading = OUTPUT_HEADING)]
     pub dry_run: bool,

@@ -124,10 +124,10 @@ pub(crate) struct PromoteArgs {
     /// Make the topics read-only in the source, which must be Ottla, and mirror them back
     #[arg(long)]
     reverse: bool,
-    /// The address under which the source reaches this cluster [default: this command's]
+    /// The address under which the source reaches this cluster [default: that of --reverse-config, or without it this command's]
     #[arg(long, value_name = "HOST:PORT,…", requires = "reverse")]
     reverse_from: Option<String>,
-    /// A client.properties file with which the source connects to this cluster [default: this command's settings]
+    /// A client.properties file with which the source connects to this cluster. The source stores it. Required if this command uses credentials
     #[arg(long, value_name = "FILE", requires = "reverse")]
     reverse_config: Option<PathBuf>,
 }
@@ -185,6 +185,7 @@ async fn send(
         action,
         patterns: patterns.to_vec(),
         dry_run: session.common.dry_run,
+        allows_exposure: session.common.yes,
     };
     Ok(mirrors::change(&session.cluster, &change).await?)
 }

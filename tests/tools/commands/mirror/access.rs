@@ -1,6 +1,8 @@
 //! Mirrors between clusters that authenticate and authorize.
 
+use tests::broker_process::{BrokerProcess, binary};
 use tests::certificates::Certificates;
+use tests::tool::Tool;
 use tests::wait::until;
 
 use super::{Side, start};
@@ -90,7 +92,11 @@ fn a_client_certificate_outlives_its_file() {
     let mirror = properties("mirror", &format!("ssl.keystore.location={identity}"));
     east.says(&format!("topic create t -n 1 --config {admin}"));
     west.refuses(&format!("mirror create m --from {} --from-config {anonymous}", east.0), "certificate");
-    west.mirror(&east, &format!("--from-config {mirror}"));
+    west.refuses(
+        &format!("mirror create m --from {} --from-config {mirror}", east.0),
+        "could read the mirrored",
+    );
+    west.mirror(&east, &format!("--from-config {mirror} --yes"));
 
     std::fs::remove_file(identity).unwrap();
     let _target = target.broker.kill_and_restart();
@@ -99,8 +105,71 @@ fn a_client_certificate_outlives_its_file() {
     assert!(!west.says("mirror describe m -o json").contains("PRIVATE KEY"));
 
     west.await_state("t", "mirroring");
-    west.says("mirror forward m");
+    west.refuses("mirror forward m", "could write to the source");
+    west.says("mirror forward m --yes");
     west.await_part("doctor", "any client can write to the source");
+}
+
+/// A listener that needs a password, and has no ACLs.
+const LOGIN: [&str; 3] = [
+    "listeners=SASL_PLAINTEXT://127.0.0.1:0",
+    "sasl.enabled.mechanisms=PLAIN",
+    "listener.name.sasl_plaintext.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required \
+     user_operator=\"secret-of-the-operator\" user_mirror=\"secret-of-the-mirror\";",
+];
+
+/// Writes the client settings of a user of [`LOGIN`], and returns their path.
+fn login(dir: &tempfile::TempDir, user: &str) -> String {
+    let path = dir.path().join(user);
+    let lines = format!(
+        "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.username={user}\nsasl.password=secret-of-the-{user}\n"
+    );
+    std::fs::write(&path, lines).unwrap();
+    path.display().to_string()
+}
+
+#[test]
+fn a_source_that_needs_a_password_is_not_mirrored_into_an_open_cluster() {
+    let dir = tempfile::tempdir().unwrap();
+    let (_source, east) = start(&LOGIN);
+    let mirror = login(&dir, "mirror");
+    east.says(&format!("topic create t -n 1 --config {mirror}"));
+    let create = format!("mirror create m --from {} --from-config {mirror}", east.0);
+    for open in [&[][..], &AUTHORIZED, &[AUTHORIZED[0], "allow.everyone.if.no.acl.found=true"]] {
+        let (_target, west) = start(open);
+        for more in ["", " --dry-run", " copy=none"] {
+            west.refuses(&format!("{create}{more}"), "could read the mirrored records");
+        }
+        assert_eq!(west.says("mirror list -o name"), "");
+    }
+    // Anonymous clients can connect, but read nothing.
+    let (_target, west) = start(&[AUTHORIZED[0], "allow.everyone.if.no.acl.found=true"]);
+    west.says("acl create --deny --principal User:ANONYMOUS --operation Read --resource topic:*");
+    west.says(&format!("{create} --dry-run"));
+}
+
+#[test]
+fn a_switchover_neither_stores_the_operators_password_nor_exposes_the_new_source() {
+    let dir = tempfile::tempdir().unwrap();
+    let (operator, mirror) = (login(&dir, "operator"), login(&dir, "mirror"));
+    let (source, east) = start(&[]);
+    let (_target, west) = start(&LOGIN);
+    east.says("topic create t -n 1");
+    west.mirror(&east, &format!("--config {operator}"));
+    west.await_part(&format!("mirror describe m --config {operator}"), "mirroring");
+
+    let promote = format!("mirror promote m --reverse --config {operator}");
+    for more in ["", " --dry-run", " --yes"] {
+        west.refuses(&format!("{promote}{more}"), "would store your own credentials");
+    }
+    let promote = format!("{promote} --reverse-config {mirror} --reverse-from {}", west.0);
+    west.refuses(&promote, "could read the mirrored records");
+    east.write("t", "still writable\n");
+    west.says(&format!("{promote} --yes"));
+    east.await_state("t", "mirroring");
+    let stores =
+        |text| Tool::new("grep").args(["-rq", text]).arg(source.broker.data_dir()).run().code == Some(0);
+    assert!(stores(PASSWORD) && !stores("secret-of-the-operator"));
 }
 
 const AUTHORIZED: [&str; 2] = [
@@ -271,4 +340,37 @@ fn copying_neither_merges_roles_nor_loses_a_deny() {
     east.says("acl delete --principal Group:guests --yes");
     assert!(west.allows("carol") && may("alice", "Write", "t"));
     west.says("mirror verify m");
+}
+
+#[test]
+fn an_import_that_would_lose_a_deny_copies_no_acl() {
+    let with_groups = [AUTHORIZED[0], AUTHORIZED[1], "ottla.oauth.groups.claim=groups"];
+    let (_source, east) = start(&with_groups);
+    let (_target, west) = start(&AUTHORIZED);
+    let import = format!("import --from {} --only acls", east.0);
+    east.allow("*", "topic:t");
+    east.says("role add outsiders Group:guests");
+    for denied in ["Group:guests", "Role:outsiders"] {
+        east.says(&format!("acl create --deny --principal {denied} --operation Read --resource topic:t"));
+        for more in ["", " --dry-run"] {
+            west.refuses(&format!("{import}{more}"), "would have no effect");
+        }
+        assert_eq!(west.says("acl list -o name") + &west.says("role list -o name"), "");
+        east.says("acl delete --principal Group:guests --yes");
+    }
+    let (_target, north) = start(&with_groups);
+    north.says(&import);
+    let copied = north.says("acl list -o name");
+    assert!(copied.contains("Role:outsiders") && copied.contains("User:*"), "{copied}");
+
+    // An older metadata.version has no ranges of hosts.
+    east.says("acl delete --principal Role:outsiders --yes");
+    east.says("acl create --deny --principal User:* --host 10.0.0.0/8 --operation Read --resource topic:t");
+    let dir = tempfile::tempdir().unwrap();
+    let format = Tool::new(binary()).args(["storage", "format", "--release-version", "4.3", "--data-dir"]);
+    format.arg(dir.path()).succeeds();
+    let older = BrokerProcess::start_on(dir.path(), &AUTHORIZED);
+    let south = Side(older.address().to_string());
+    south.refuses(&import, "the target refuses a deny");
+    assert_eq!(south.says("acl list -o name"), "");
 }

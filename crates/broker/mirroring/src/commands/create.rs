@@ -250,6 +250,9 @@ pub(crate) async fn fence(node: &Node, fence: Fence) -> Result<(), ApiError> {
     check_name(&name)?;
     // The topics would stay read-only if this cluster could not learn how the promotion has ended.
     let stored = known.and_then(|_| image.mirror_value(metadata::MirrorKey::Connection(&name)));
+    if stored.is_none() && !fence.allows_exposure {
+        crate::exposure::check_copy(node, &fence.connection)?;
+    }
     let source = connect(node, &name, stored.unwrap_or(fence.connection)).await?;
     if source.cluster_id != fence.cluster_id {
         return Err(refusal(format!(

@@ -41,7 +41,13 @@ pub(super) async fn mirror(drill: &Drill) {
         Connection(settings(&[("bootstrap.servers", &format!("{}:{BROKER_PORT}", host(SOURCE)))]));
     let action =
         Action::Create { connection, settings: settings(&[("topics", "orders.*")]), failback: false };
-    let change = Change { mirror: "main".to_owned(), action, patterns: Vec::new(), dry_run: false };
+    let change = Change {
+        mirror: "main".to_owned(),
+        action,
+        patterns: Vec::new(),
+        dry_run: false,
+        allows_exposure: true,
+    };
     mirrors::change(&drill.world.client().cluster(), &change).await.unwrap();
     drill.stay_quiet(4).await;
 

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use client::admin::governance::{self, Change, Overview};
 use client::admin::quotas::Entity;
-use client::admin::{acls, quotas, users};
+use client::admin::{acls, mirrors, quotas, users};
 use model::ErrorCode;
 use protocol::messages::create_acls::AclCreation;
 use protocol::messages::describe_client_quotas::EntryData;
@@ -39,7 +39,11 @@ pub(super) async fn copy_acls(import: &Import<'_>, outcome: &mut Outcome) -> Res
         );
         return Err(Failure::new("DUPLICATE_RESOURCE", message));
     }
-    warn_of_omissions(&source, &there, outcome);
+    check_groups(import, &source, &there, outcome).await?;
+    if source.tenants.iter().any(|it| !it.tenant.prefix.is_empty() || !it.tenant.rules.is_empty()) {
+        outcome
+            .note("warning: tenants and their rules are not copied; create them with `ottla tenant create`");
+    }
     // Roles come first, because a deny for a role has no effect without its members.
     for (role, members) in source.roles {
         let line = format!(
@@ -59,13 +63,8 @@ pub(super) async fn copy_acls(import: &Import<'_>, outcome: &mut Outcome) -> Res
     }
     let marks: BTreeSet<_> = here.iter().map(mark).collect();
     let missing: Vec<AclCreation> = there.iter().filter(|acl| !marks.contains(&mark(acl))).cloned().collect();
-    let (known, mut made) = (there.len() - missing.len(), missing.len());
-    if !import.is_dry_run() && !missing.is_empty() {
-        for failed in acls::create(&import.to, missing).await?.into_iter().filter_map(Result::err) {
-            made -= 1;
-            outcome.fail(failed);
-        }
-    }
+    let known = there.len() - missing.len();
+    let made = if import.is_dry_run() { missing.len() } else { create(import, missing, outcome).await? };
     let verb = if import.is_dry_run() { "would be copied" } else { "copied" };
     let line = format!("{} {verb}, {known} already existed", plural(made, "ACL"));
     outcome
@@ -94,15 +93,64 @@ fn merged_role<'a>(
     gaining(source, there, target, here).or_else(|| gaining(target, here, source, there))
 }
 
-fn warn_of_omissions(source: &Overview, acls: &[AclCreation], outcome: &mut Outcome) {
-    if source.tenants.iter().any(|it| !it.tenant.prefix.is_empty() || !it.tenant.rules.is_empty()) {
-        outcome
-            .note("warning: tenants and their rules are not copied; create them with `ottla tenant create`");
+/// Fails if a deny applies to a group in the source, and the target does not know its clients' groups.
+async fn check_groups(
+    import: &Import<'_>,
+    source: &Overview,
+    acls: &[AclCreation],
+    outcome: &mut Outcome,
+) -> Result<(), Failure> {
+    let is_group = |principal: &str| principal.starts_with("Group:");
+    let has_group = |role: &str| source.roles.get(role).into_iter().flatten().any(|member| is_group(member));
+    let of_groups: Vec<&AclCreation> = acls
+        .iter()
+        .filter(|acl| is_group(&acl.principal) || acl.principal.strip_prefix("Role:").is_some_and(has_group))
+        .collect();
+    if of_groups.is_empty()
+        || mirrors::reads_groups(&import.to).await? == Some(true)
+        || mirrors::reads_groups(&import.from).await? == Some(false)
+    {
+        return Ok(());
     }
-    let members = source.roles.values().flatten().map(String::as_str);
-    if acls.iter().map(|acl| &*acl.principal).chain(members).any(|it| it.starts_with("Group:")) {
-        outcome.note("warning: ACLs for groups, including denies, apply only if the target sets ottla.oauth.groups.claim");
+    if let Some(deny) = of_groups.into_iter().find(|acl| is_deny(acl)) {
+        let message = format!(
+            "{} are not copied: the deny for {} would have no effect, because the target reads no groups from tokens. \
+             Set ottla.oauth.groups.claim there, or deny the users themselves",
+            plural(acls.len(), "ACL"),
+            deny.principal
+        );
+        return Err(Failure::new("SECURITY_DISABLED", message));
     }
+    outcome.note("warning: ACLs for groups allow nothing until the target sets ottla.oauth.groups.claim");
+    Ok(())
+}
+
+fn is_deny(acl: &AclCreation) -> bool {
+    acl.permission_type == Permission::Deny.code()
+}
+
+/// Creates ACLs, and returns how many were created. The denies come first, and nothing is allowed unless they all exist.
+async fn create(
+    import: &Import<'_>,
+    missing: Vec<AclCreation>,
+    outcome: &mut Outcome,
+) -> Result<usize, Failure> {
+    let (denies, allows): (Vec<_>, Vec<_>) = missing.into_iter().partition(is_deny);
+    let mut made = denies.len() + allows.len();
+    if !denies.is_empty()
+        && let Some(error) = acls::create(&import.to, denies).await?.into_iter().find_map(Result::err)
+    {
+        let message =
+            format!("no ACL that allows access is copied, because the target refuses a deny: {error}");
+        return Err(Failure { message, ..error.into() });
+    }
+    if !allows.is_empty() {
+        for failed in acls::create(&import.to, allows).await?.into_iter().filter_map(Result::err) {
+            made -= 1;
+            outcome.fail(failed);
+        }
+    }
+    Ok(made)
 }
 
 fn mark(acl: &AclCreation) -> (i8, &str, i8, &str, &str, i8, i8) {

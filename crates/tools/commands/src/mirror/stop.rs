@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use client::admin::mirrors::{Action, MirrorReport, TopicReport};
+use client::admin::mirrors::{Action, Connection, MirrorReport, TopicReport};
 use serde_json::json;
 use tokio::time::{Instant, sleep, timeout};
 
@@ -19,17 +19,7 @@ const REPORT_TIME: Duration = Duration::from_secs(8);
 const STOP_TIME: Duration = Duration::from_secs(60);
 
 pub(super) async fn promote(session: &Session, args: &PromoteArgs) -> Result<Outcome, Failure> {
-    let reverse = match (&args.reverse_config, &args.reverse_from) {
-        _ if !args.reverse => None,
-        (Some(config), from) => {
-            Some(connection_of(&*session.common.connect_to(from.as_deref(), Some(config))?)?)
-        }
-        (None, from) => {
-            let mut own = connection_of(&session.cluster)?;
-            own.0.extend(from.clone().map(|from| ("bootstrap.servers".to_owned(), from)));
-            Some(own)
-        }
-    };
+    let reverse = args.reverse.then(|| reverse_connection(session, args)).transpose()?;
     let timeout_ms = u64::try_from(args.wait.as_millis()).unwrap_or(u64::MAX);
     let topics = args.topics.send(session, Action::Promote { timeout_ms, reverse }).await?;
     if session.common.dry_run || topics.is_empty() {
@@ -46,6 +36,23 @@ pub(super) async fn promote(session: &Session, args: &PromoteArgs) -> Result<Out
         outcome.note(&format!("warning: {problem}"));
     }
     Ok(outcome)
+}
+
+/// Returns the settings that the source stores to connect to this cluster. They never have the command's own credentials.
+fn reverse_connection(session: &Session, args: &PromoteArgs) -> Result<Connection, Failure> {
+    if let Some(config) = &args.reverse_config {
+        return connection_of(&*session.common.connect_to(args.reverse_from.as_deref(), Some(config))?);
+    }
+    let has_login = session.cluster.options().security.login.is_some();
+    let own = (!has_login).then(|| connection_of(&session.cluster)).transpose()?;
+    let mut own = own.filter(|own| !own.has_credentials()).ok_or_else(|| {
+        Failure::usage(
+            "the source would store your own credentials to mirror the topics back; give it a user of its own with --reverse-config FILE"
+                .to_owned(),
+        )
+    })?;
+    own.0.extend(args.reverse_from.clone().map(|from| ("bootstrap.servers".to_owned(), from)));
+    Ok(own)
 }
 
 pub(super) async fn failover(session: &Session, args: &TopicsArgs) -> Result<Outcome, Failure> {

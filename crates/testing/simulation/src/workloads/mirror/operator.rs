@@ -35,7 +35,8 @@ async fn send(clusters: &Clusters, side: usize, action: Action, dry_run: bool) -
     } else {
         clusters.client(side).cluster()
     };
-    let change = Change { mirror: MIRROR.to_owned(), action, patterns: Vec::new(), dry_run };
+    let change =
+        Change { mirror: MIRROR.to_owned(), action, patterns: Vec::new(), dry_run, allows_exposure: true };
     let result = mirrors::change(&cluster, &change).await;
     info!(dry_run, "cluster {side}: {:?}: {result:?}", change.action);
     let has_timed_out = matches!(result, Err(ClientError::TimedOut { .. }));
@@ -257,6 +258,7 @@ pub(super) async fn resync_after_elections(world: Rc<World>) {
                 action: Action::Resync,
                 patterns: Vec::new(),
                 dry_run: false,
+                allows_exposure: false,
             };
             let result = mirrors::change(&world.client().cluster(), &change).await;
             info!("the mirror is resynced after an election: {result:?}");
