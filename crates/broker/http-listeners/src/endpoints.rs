@@ -5,7 +5,6 @@
 //! sleeping task.
 
 mod body;
-mod browsers;
 mod connection;
 mod media;
 mod request;
@@ -17,6 +16,7 @@ use std::sync::Arc;
 use config::listeners::host_and_port;
 use config::{BROKER, ClientAuth, Config, HttpEndpoint, Listener, Origin, TlsConfig};
 use connection_auth::{HttpAuthenticator, ListenerSecurity};
+use network::browser_guard::BrowserGuard;
 use network::limits::Share;
 use network::listener::accept_loop;
 use node::Node;
@@ -28,7 +28,6 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use crate::bind::{BoundListener, HttpAddress, HttpBindError, HttpSocket, listen};
-use browsers::BrowserGuard;
 
 /// The sockets of the listeners that open at startup, by their names, before they serve requests.
 #[derive(Debug, Default)]
@@ -164,12 +163,14 @@ impl EndpointListener {
         let Self { settings, host, address, .. } = self;
         let mut hosts = node.config.get_list(settings.hosts_key);
         hosts.extend(kafka.iter().map(|bound| bound.host.to_string()).chain([host]));
+        let browsers = BrowserGuard::new(hosts);
         Arc::new(Shared {
             settings,
             name: settings.name.into(),
             endpoint,
             authenticator,
-            browsers: BrowserGuard::new(hosts, address.ip().is_loopback()),
+            // On loopback only this machine can connect, so it needs no other name.
+            browsers: if address.ip().is_loopback() { browsers } else { browsers.with_private_names() },
             shutdown: node.shutdown.clone(),
         })
     }

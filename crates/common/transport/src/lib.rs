@@ -10,6 +10,7 @@
 
 #![cfg_attr(test, allow(clippy::disallowed_methods, reason = "tests may spawn without a supervisor"))]
 
+pub mod browser_guard;
 pub mod buffer;
 pub mod connect;
 pub mod frame;

@@ -24,7 +24,7 @@ pub mod response;
 pub mod unauthenticated;
 pub mod watchdog;
 
-pub use transport::{buffer, connect, frame, kerberos, stream, tls, web};
+pub use transport::{browser_guard, buffer, connect, frame, kerberos, stream, tls, web};
 
 /// Connections to other nodes.
 pub mod peer {

@@ -1,9 +1,9 @@
 //! The transport security of a request, which the hosting server attaches to each connection.
 
 use axum::http::{HeaderMap, Method, StatusCode, Uri, header};
+use transport::browser_guard::forwarded;
 
 use crate::answer::Failure;
-use crate::forwarded;
 
 /// A request extension that tells whether the request used TLS.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

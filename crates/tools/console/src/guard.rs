@@ -1,22 +1,18 @@
 //! Protection against cross-site requests. The console changes data, and the user's browser also shows
 //! untrusted pages. None of those may read or write here, whatever host name they use for this machine.
 //!
-//! - DNS rebinding: the attacking page sends its own name as `Host`. Only known names and IP addresses, which
-//!   DNS cannot redirect, are accepted.
+//! - DNS rebinding and cross-site requests: [`BrowserGuard`] recognizes them, as on the other HTTP ports.
 //! - Cross-origin writes: another origin cannot send [`WRITE_HEADER`] without a CORS preflight, which is
-//!   never granted. The browser's `Origin` and `Sec-Fetch-Site` headers are checked too.
+//!   never granted.
 //! - Script injection: [`CONTENT_POLICY`] allows only files from this server, and no inline scripts.
 
-use std::net::IpAddr;
-
 use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode, header};
+use transport::browser_guard::{BrowserGuard, FETCH_SITE, is_cross_site};
 
 use crate::answer::Failure;
-use crate::forwarded;
 
 /// Required on every request that changes something.
 pub(crate) const WRITE_HEADER: HeaderName = HeaderName::from_static("x-ottla-console");
-const FETCH_SITE: HeaderName = HeaderName::from_static("sec-fetch-site");
 const FETCH_MODE: HeaderName = HeaderName::from_static("sec-fetch-mode");
 
 const CONTENT_POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; \
@@ -33,75 +29,29 @@ const HEADERS: [(HeaderName, &str); 7] = [
     (header::CACHE_CONTROL, "no-store"),
 ];
 
-#[derive(Debug)]
-pub(crate) struct Guard {
-    names: Vec<String>,
-}
-
-impl Guard {
-    /// `names` are this machine's host names other than `localhost`.
-    pub(crate) fn new(names: &[String]) -> Self {
-        Self { names: names.iter().map(|name| name.to_ascii_lowercase()).collect() }
+/// Checks that the request comes from the console's own pages, or directly from a user.
+pub(crate) fn check(guard: &BrowserGuard, method: &Method, headers: &HeaderMap) -> Result<(), Failure> {
+    let host = headers.get(header::HOST).and_then(|host| host.to_str().ok()).unwrap_or_default();
+    if host.is_empty() || !guard.knows_host(headers) {
+        let message = format!(
+            "host {host:?} is not allowed: open the console as localhost, by IP address, or by a name in \
+             advertised.listeners or ottla.console.host.names. A reverse proxy must send such a name as \
+             Host, and the original name in X-Forwarded-Host"
+        );
+        return Err(Failure::new(StatusCode::MISDIRECTED_REQUEST, message));
     }
-
-    /// Checks that the request comes from the console's own pages, or directly from a user.
-    pub(crate) fn check(&self, method: &Method, headers: &HeaderMap) -> Result<(), Failure> {
-        let text = |name: &HeaderName| headers.get(name).and_then(|value| value.to_str().ok());
-        let host = text(&header::HOST).unwrap_or_default();
-        if !self.knows(host_name(host)) {
-            let message = format!(
-                "host {host:?} is not allowed: open the console as localhost, by IP address, or by a name in \
-                 advertised.listeners or ottla.console.host.names. A reverse proxy must send such a name as \
-                 Host, and the original name in X-Forwarded-Host"
-            );
-            return Err(Failure::new(StatusCode::MISDIRECTED_REQUEST, message));
-        }
-        let site = text(&FETCH_SITE);
-        let is_foreign = site.is_some_and(|site| site != "same-origin" && site != "none");
-        if *method == Method::GET || *method == Method::HEAD {
-            // Other sites may link here, but may not read responses.
-            let is_link = text(&FETCH_MODE) == Some("navigate");
-            return if is_foreign && !is_link { Err(foreign()) } else { Ok(()) };
-        }
-        let origin =
-            text(&header::ORIGIN).map(|origin| origin.split_once("://").map_or(origin, |(_, host)| host));
-        // Browsers send Sec-Fetch-Site only over TLS and to localhost. Otherwise fall back to Origin.
-        if is_foreign || site.is_none() && origin.is_some_and(|origin| !is_own(origin, host, headers)) {
-            return Err(foreign());
-        }
-        if !headers.contains_key(&WRITE_HEADER) {
-            let message = format!("a request that changes something needs the header {WRITE_HEADER}: 1");
-            return Err(Failure::new(StatusCode::FORBIDDEN, message));
-        }
-        Ok(())
+    let is_read = *method == Method::GET || *method == Method::HEAD;
+    // Other sites may link here. They cannot read a response, so a read is not judged by its Origin alone.
+    let is_link = headers.get(FETCH_MODE).is_some_and(|mode| mode == "navigate");
+    let is_harmless = is_read && (is_link || !headers.contains_key(FETCH_SITE));
+    if is_cross_site(headers) && !is_harmless {
+        return Err(Failure::new(StatusCode::FORBIDDEN, "cross-site requests are not allowed"));
     }
-
-    fn knows(&self, name: &str) -> bool {
-        let name = name.trim_end_matches('.').to_ascii_lowercase();
-        name.parse::<IpAddr>().is_ok()
-            || name == "localhost"
-            || name.ends_with(".localhost")
-            || self.names.contains(&name)
+    if !is_read && !headers.contains_key(&WRITE_HEADER) {
+        let message = format!("a request that changes something needs the header {WRITE_HEADER}: 1");
+        return Err(Failure::new(StatusCode::FORBIDDEN, message));
     }
-}
-
-/// Returns whether `origin` matches the host name under which the browser reaches the console.
-fn is_own(origin: &str, host: &str, headers: &HeaderMap) -> bool {
-    let forwarded = forwarded::host(headers);
-    let is_called = |name: &str| forwarded.is_some_and(|host| host.eq_ignore_ascii_case(name));
-    origin.eq_ignore_ascii_case(host) || is_called(origin) || is_called(host_name(origin))
-}
-
-fn foreign() -> Failure {
-    Failure::new(StatusCode::FORBIDDEN, "cross-site requests are not allowed")
-}
-
-/// Strips the port from `name:port`, and the brackets from an IPv6 address.
-fn host_name(host: &str) -> &str {
-    if let Some(rest) = host.strip_prefix('[') {
-        return rest.split_once(']').map_or("", |(address, _)| address);
-    }
-    host.split_once(':').map_or(host, |(name, _)| name)
+    Ok(())
 }
 
 /// Adds the security headers, keeping any that the response already has.
@@ -116,11 +66,11 @@ mod tests {
     use super::*;
 
     fn checked(method: &Method, headers: &[(&'static str, &str)]) -> Result<(), StatusCode> {
-        let guard = Guard::new(&["Kafka-1.example".to_owned()]);
+        let guard = BrowserGuard::new(vec!["Kafka-1.example".to_owned()]);
         let pair = |(name, value): &(&'static str, &str)| {
             (HeaderName::from_static(name), HeaderValue::from_str(value).unwrap())
         };
-        guard.check(method, &headers.iter().map(pair).collect()).map_err(|failure| failure.status)
+        check(&guard, method, &headers.iter().map(pair).collect()).map_err(|failure| failure.status)
     }
 
     #[test]

@@ -27,7 +27,6 @@ mod compute;
 mod controller;
 mod events;
 mod finding;
-mod forwarded;
 mod guard;
 mod host;
 mod identity;

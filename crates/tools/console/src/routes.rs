@@ -13,13 +13,14 @@ use client::Topics;
 use serde::Deserialize;
 use serde_json::json;
 use tokio::time::timeout;
+use transport::browser_guard::BrowserGuard;
 
 use crate::answer::{Failure, Page, not_found, parse, respond};
 use crate::arrival::Arrival;
 use crate::ask::BROKER_TIMEOUT;
 use crate::assets::{SHELL, asset};
 use crate::browser::{Browser, PeerAddress};
-use crate::guard::{Guard, protect};
+use crate::guard::{self, protect};
 use crate::host::{Host, SessionAction};
 use crate::memory::{Memory, Purpose, READING_BYTES, TAIL_BYTES};
 use crate::options::Options;
@@ -42,7 +43,7 @@ const API: &str = "api";
 #[derive(Debug)]
 pub struct Console {
     options: Arc<Options>,
-    guard: Guard,
+    guard: BrowserGuard,
     sessions: Arc<Sessions>,
     sign_on: Option<SignOn>,
     memory: Arc<Memory>,
@@ -53,7 +54,7 @@ impl Console {
     pub fn new(options: Options, host: Arc<dyn Host>) -> Arc<Self> {
         let (options, memory) = (Arc::new(options), Memory::new(Arc::clone(&host)));
         Arc::new(Self {
-            guard: Guard::new(&options.names),
+            guard: BrowserGuard::new(options.names.clone()),
             sessions: Sessions::start(Arc::clone(&options), host, Arc::clone(&memory)),
             sign_on: options.sign_on.as_ref().map(|(config, tls)| SignOn::new(config, tls.clone())),
             memory,
@@ -78,9 +79,7 @@ impl Console {
     async fn answer(&self, request: Request) -> Response {
         let (parts, body) = request.into_parts();
         let (method, headers) = (&parts.method, &parts.headers);
-        let https_redirect = self
-            .guard
-            .check(method, headers)
+        let https_redirect = guard::check(&self.guard, method, headers)
             .and_then(|()| arrival(&parts).https_redirect(method, &parts.uri, headers));
         let answered = match https_redirect {
             Ok(None) => Box::pin(self.route(&parts, body)).await,

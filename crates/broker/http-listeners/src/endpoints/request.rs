@@ -16,6 +16,7 @@ use hyper::body::{Body as _, Incoming};
 use hyper::header::{self, HeaderMap, HeaderName, HeaderValue};
 use hyper::http::request::Parts;
 use hyper::{Method, StatusCode};
+use network::browser_guard::is_cross_site;
 use network::limits::{Activity, ConnectionEntry};
 use network::memory::Kind;
 use network::unauthenticated::UnauthenticatedGuard;
@@ -24,7 +25,6 @@ use parking_lot::Mutex;
 use security::Principal;
 
 use super::body::{self, BodyError, ResponseBody};
-use super::browsers::Rejection;
 use super::{Shared, media};
 
 const METHODS: &str = "GET, HEAD, POST, PUT, DELETE, OPTIONS";
@@ -158,19 +158,19 @@ impl Connection {
     }
 
     fn check_browser(&self, headers: &HeaderMap) -> Result<(), Refusal> {
+        if is_cross_site(headers) {
+            return Err(Refusal::new(StatusCode::FORBIDDEN, "cross-site requests are not allowed"));
+        }
         // A page under another name has neither this server's certificate nor the user's credentials.
         let checks_host = !self.is_encrypted && !self.shared.authenticator.needs_credentials();
-        self.shared.browsers.check(headers, checks_host).map_err(|rejection| match rejection {
-            Rejection::CrossSite => {
-                Refusal::new(StatusCode::FORBIDDEN, "cross-site requests are not allowed")
-            }
-            Rejection::UnknownHost => {
-                let (host, key) = (shown(headers, &header::HOST), self.shared.settings.hosts_key);
-                let message =
-                    format!("host {host:?} is not allowed: use an IP address, or add the name to {key}");
-                Refusal::new(StatusCode::MISDIRECTED_REQUEST, message)
-            }
-        })
+        if checks_host && !self.shared.browsers.knows_host(headers) {
+            let host = shown(headers, &header::HOST);
+            let key = self.shared.settings.hosts_key;
+            let message =
+                format!("host {host:?} is not allowed: use an IP address, or add the name to {key}");
+            return Err(Refusal::new(StatusCode::MISDIRECTED_REQUEST, message));
+        }
+        Ok(())
     }
 
     async fn authenticate(&self, headers: &HeaderMap, user_agent: &str) -> Result<Arc<Principal>, Refusal> {

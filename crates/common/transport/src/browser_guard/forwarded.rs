@@ -1,21 +1,23 @@
 //! The `X-Forwarded-*` headers, in which a reverse proxy reports the host name and scheme that the browser
 //! used.
 //!
-//! Other sites cannot forge them: a browser would need a CORS preflight, which the console never grants. A
+//! Other sites cannot forge them: a browser would need a CORS preflight, which no port grants. A
 //! DNS rebinding attack is rejected by its `Host` before these headers are read.
 
-use axum::http::{HeaderMap, HeaderName};
+use reqwest::header::{HeaderMap, HeaderName};
 
 const PROTO: HeaderName = HeaderName::from_static("x-forwarded-proto");
 const HOST: HeaderName = HeaderName::from_static("x-forwarded-host");
 
 /// Returns whether the browser used TLS.
-pub(crate) fn is_encrypted(headers: &HeaderMap) -> bool {
+#[must_use]
+pub fn is_encrypted(headers: &HeaderMap) -> bool {
     first(headers, &PROTO).is_some_and(|scheme| scheme.eq_ignore_ascii_case("https"))
 }
 
 /// Returns the host name that the browser used. The port may be missing.
-pub(crate) fn host(headers: &HeaderMap) -> Option<&str> {
+#[must_use]
+pub fn host(headers: &HeaderMap) -> Option<&str> {
     first(headers, &HOST)
 }
 
