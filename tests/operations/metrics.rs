@@ -7,6 +7,7 @@ mod dashboards;
 mod groups;
 mod health;
 pub(crate) mod http;
+mod names;
 mod neighbours;
 mod prometheus;
 pub(crate) mod samples;

@@ -1,4 +1,4 @@
-//! Proves the alerts that need a real disk, descriptors or certificates. The simulation's drills prove the others.
+//! Proves the alerts that need a real disk, descriptors, certificates or credentials. The simulation's drills prove the others.
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
@@ -10,7 +10,8 @@ use tests::ports::free_ports;
 use tests::tool::Tool;
 use tests::wait::until;
 
-use super::http::get;
+use super::http::{get, get_with};
+use super::names::{ADMIN, start_secured};
 use super::samples::Samples;
 
 const EXPIRY: &str = "ottla_certificate_expiry_timestamp_seconds";
@@ -19,7 +20,7 @@ const EXPIRY: &str = "ottla_certificate_expiry_timestamp_seconds";
 #[ignore = "tier 2: needs root, openssl, prometheus"]
 #[expect(clippy::disallowed_methods, reason = "certificates are valid in real time")]
 fn alerts_about_the_machine_fire_and_clear() {
-    let [disk_alert, files_alert, certificate_alert] = OF_REAL_PROCESSES;
+    let [disk_alert, files_alert, certificate_alert, _] = OF_REAL_PROCESSES;
     let dir = tempfile::tempdir().unwrap();
     let disk = SmallDisk::mount(&dir.path().join("data")).unwrap();
     let certificates = Certificates::new();
@@ -77,5 +78,26 @@ fn alerts_about_the_machine_fire_and_clear() {
     std::fs::rename(certificates.path("new"), certificates.path("node.pem")).unwrap();
     until("the certificate is reloaded", || value(EXPIRY) > old_expiry);
     expect(2, &[]);
+    alerts::run(dir.path(), &rules, &replay.to_test()).unwrap_or_else(|error| panic!("{error}"));
+}
+
+#[test]
+#[ignore = "tier 2: needs prometheus"]
+fn a_scrape_without_names_raises_an_alert_until_it_has_credentials() {
+    let [.., alert] = OF_REAL_PROCESSES;
+    let broker = start_secured("SASL_PLAINTEXT", &[]);
+    let http = broker.metrics_address().unwrap();
+    let rules = Tool::new(binary()).args(["generate", "alerts"]).stdout();
+    let mut replay = Replay::new(&rules, 0);
+    let admin = get_with(http, "/metrics", ADMIN);
+    for (scrape, firing) in [(get(http, "/metrics"), &[alert][..]), (admin, &[])] {
+        // The other alerts would judge this machine's load and disk.
+        let is_of_machine = |line: &str| line.contains("idle_percent") || line.contains("log_dir_free_bytes");
+        let text = scrape.body.lines().filter(|line| !is_of_machine(line)).collect::<Vec<_>>().join("\n");
+        replay.add(&[("node".to_owned(), Some(text))]);
+        replay.hold(Duration::from_mins(6));
+        replay.expect_firing(firing);
+    }
+    let dir = tempfile::tempdir().unwrap();
     alerts::run(dir.path(), &rules, &replay.to_test()).unwrap_or_else(|error| panic!("{error}"));
 }

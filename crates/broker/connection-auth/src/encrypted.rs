@@ -120,7 +120,17 @@ pub(super) fn principal(
 ) -> Option<Arc<Principal>> {
     let (Stream::Tls(stream), Some(tls)) = (stream, tls) else { return Some(Principal::anonymous()) };
     let Some(certificate) = stream.peer_certificate() else { return Some(Principal::anonymous()) };
-    let Some(Certificate { subject, valid, .. }) = Certificate::parse(&certificate) else {
+    certificate_principal(&certificate, tls, peer, auth_log)
+}
+
+/// Like [`principal`], for a certificate that `tls` has verified.
+pub(super) fn certificate_principal(
+    certificate: &[u8],
+    tls: &ServerTls,
+    peer: SocketAddr,
+    auth_log: &AuthenticationLog,
+) -> Option<Arc<Principal>> {
+    let Some(Certificate { subject, valid, .. }) = Certificate::parse(certificate) else {
         auth_log.unreadable_certificate(peer);
         return None;
     };

@@ -98,8 +98,7 @@ impl HttpAuthenticator {
             None => Stream::Plain(socket),
         };
         let is_encrypted = matches!(stream, Stream::Tls(_));
-        let needs_tls = |tls: &Arc<ServerTls>| !allows_plain_http(peer.ip(), tls.config().client_auth);
-        let identity = if !is_encrypted && self.tls.as_ref().is_some_and(needs_tls) {
+        let identity = if !is_encrypted && self.needs_tls(peer) {
             Identity::Unencrypted
         } else if self.needs_credentials() {
             Identity::PerRequest(Mutex::default())
@@ -111,6 +110,41 @@ impl HttpAuthenticator {
             Identity::Fixed(principal)
         };
         Some((stream, HttpSession { peer, identity }))
+    }
+
+    fn needs_tls(&self, peer: SocketAddr) -> bool {
+        self.tls.as_ref().is_some_and(|tls| !allows_plain_http(peer.ip(), tls.config().client_auth))
+    }
+
+    pub fn tls(&self) -> Option<&Arc<ServerTls>> {
+        self.tls.as_ref()
+    }
+
+    /// Returns the owner of a client certificate that `tls` has verified. Logs the reason if there is none.
+    pub fn certificate_principal(
+        &self,
+        certificate: &[u8],
+        tls: &ServerTls,
+        peer: SocketAddr,
+    ) -> Option<Arc<Principal>> {
+        encrypted::certificate_principal(certificate, tls, peer, &self.auth_log)
+    }
+
+    /// Returns a session for a connection that was accepted elsewhere and need not authenticate. Returns `None`
+    /// unless `authorization` has credentials of an enabled scheme.
+    pub fn session_for(
+        &self,
+        authorization: &[u8],
+        peer: SocketAddr,
+        is_encrypted: bool,
+    ) -> Option<HttpSession> {
+        let (scheme, _) = Scheme::split(authorization)?;
+        let identity = if !is_encrypted && self.needs_tls(peer) {
+            Identity::Unencrypted
+        } else {
+            Identity::PerRequest(Mutex::default())
+        };
+        self.schemes().any(|enabled| enabled == scheme).then_some(HttpSession { peer, identity })
     }
 
     /// Returns the principal of a request with this `Authorization` header. A failure is logged, and delayed if the

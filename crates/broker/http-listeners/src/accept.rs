@@ -1,13 +1,13 @@
 //! Accepts connections for the HTTP listeners, with connection limits and timeouts.
 
 use std::io;
-use std::net::IpAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
-use axum::Router;
+use axum::{Extension, Router};
 use futures_util::TryFutureExt as _;
 use hyper::server::conn::http1;
 use hyper::service::{Service as _, service_fn};
@@ -45,6 +45,15 @@ pub struct Service {
     pub encrypted: Option<(Arc<ServerTls>, Router)>,
 }
 
+/// A request extension that describes the client's end of the connection.
+#[derive(Clone, Debug)]
+pub(crate) struct Peer {
+    pub(crate) address: SocketAddr,
+    pub(crate) is_encrypted: bool,
+    /// The client's verified certificate, in DER.
+    pub(crate) certificate: Option<Arc<[u8]>>,
+}
+
 /// Accepts connections for as long as the process runs. `service` is called for each one.
 pub async fn accept_loop(listener: TcpListener, service: impl Fn(IpAddr) -> Service) {
     let occupancy = Occupancy::new(platform::limits::descriptors().unwrap_or(u64::MAX));
@@ -58,7 +67,7 @@ pub async fn accept_loop(listener: TcpListener, service: impl Fn(IpAddr) -> Serv
                 let service = service(peer.ip());
                 let occupant = occupancy.admit(peer.ip());
                 Task::isolated("http-connection").spawn(async move {
-                    occupant.evicted.run_until_cancelled(enter(socket, service, &occupant)).await;
+                    occupant.evicted.run_until_cancelled(enter(socket, peer, service, &occupant)).await;
                     drop(slot);
                 });
                 // Let the connection read its request before a flood of later ones can evict it.
@@ -72,8 +81,9 @@ pub async fn accept_loop(listener: TcpListener, service: impl Fn(IpAddr) -> Serv
     }
 }
 
-async fn enter(socket: TcpStream, service: Service, occupant: &Arc<Occupant>) {
-    let Some((tls, router)) = service.encrypted else { return serve(socket, service.plain, occupant).await };
+async fn enter(socket: TcpStream, address: SocketAddr, service: Service, occupant: &Arc<Occupant>) {
+    let plain = service.plain.layer(Extension(Peer { address, is_encrypted: false, certificate: None }));
+    let Some((tls, router)) = service.encrypted else { return serve(socket, plain, occupant).await };
     let shaken = timeout(HEAD_TIMEOUT, async {
         let mut first = [0];
         if socket.peek(&mut first).await? > 0 && first != [HANDSHAKE_RECORD] {
@@ -82,8 +92,12 @@ async fn enter(socket: TcpStream, service: Service, occupant: &Arc<Occupant>) {
         TlsStream::accept(socket, tls.current()).await.map(Ok)
     });
     match shaken.await {
-        Ok(Ok(Ok(stream))) => serve(stream, router, occupant).await,
-        Ok(Ok(Err(socket))) => serve(socket, service.plain, occupant).await,
+        Ok(Ok(Ok(stream))) => {
+            let certificate = stream.peer_certificate().map(|it| Arc::from(&*it));
+            let peer = Peer { address, is_encrypted: true, certificate };
+            serve(stream, router.layer(Extension(peer)), occupant).await;
+        }
+        Ok(Ok(Err(socket))) => serve(socket, plain, occupant).await,
         // This is routine: browsers disconnect on an unknown certificate, and reconnect once the user trusts
         // it.
         Ok(Err(error)) => tracing::debug!(%error, "TLS handshake failed on an HTTP connection"),

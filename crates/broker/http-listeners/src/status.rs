@@ -8,11 +8,12 @@ mod restarts;
 mod routes;
 mod scrape_memory;
 
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::{Arc, OnceLock};
 
-use axum::Extension;
 use config::{Config, MetricsAccess, keys};
+use connection_auth::ListenerSecurity;
 use monitoring::{Monitoring, Scraper};
 use node::Node;
 use storage::fs::serving::run_blocking;
@@ -20,9 +21,8 @@ use supervisor::Task;
 use tokio::net::TcpListener;
 
 use crate::accept::{self, Service};
-use crate::bind::{HttpAddress, HttpBindError, HttpSocket, listen};
+use crate::bind::{BoundListener, HttpAddress, HttpBindError, HttpSocket, listen};
 pub use access::Access;
-use access::Encrypted;
 use restarts::RestartChecks;
 use scrape_memory::ScrapeMemory;
 
@@ -85,9 +85,15 @@ impl HttpServer {
         Some(format!("{scheme}://{}/metrics", self.address.as_ref().ok()?))
     }
 
-    /// Attaches the started broker, whose metrics and health are reported from now on.
-    pub fn serving(&self, monitoring: &Arc<Monitoring>) {
-        self.state.access.follow_renewals(&monitoring.node.live);
+    /// Attaches the started broker, whose metrics and health are reported from now on. `security` has the setup
+    /// of each of the node's Kafka listeners by its name.
+    pub fn serving(
+        &self,
+        monitoring: &Arc<Monitoring>,
+        security: &BTreeMap<Arc<str>, ListenerSecurity>,
+        kafka: &[BoundListener],
+    ) {
+        self.state.access.attach(&monitoring.node, security, kafka);
         self.state.scrape_memory.get_or_init(|| ScrapeMemory::new(monitoring.node.connections.budget()));
         let is_first = self.state.monitoring.set(Arc::clone(monitoring)).is_ok();
         assert!(is_first, "one broker for one listener");
@@ -103,11 +109,10 @@ impl HttpServer {
 }
 
 async fn serve(socket: TcpListener, state: Arc<HttpState>) {
-    let plain = routes::router(Arc::clone(&state));
-    let encrypted = plain.clone().layer(Extension(Encrypted));
+    let router = routes::router(Arc::clone(&state));
     let service = move |_| Service {
-        plain: plain.clone(),
-        encrypted: state.access.tls().map(|tls| (tls, encrypted.clone())),
+        plain: router.clone(),
+        encrypted: state.access.tls().map(|tls| (tls, router.clone())),
     };
     accept::accept_loop(socket, service).await;
 }

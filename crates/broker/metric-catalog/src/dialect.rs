@@ -12,7 +12,7 @@ mod strimzi_reporter;
 
 use std::borrow::Cow;
 
-use crate::catalog::{Kind, Metric};
+use crate::catalog::{self, Kind, Metric};
 
 /// The naming scheme of a scrape.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -70,12 +70,13 @@ impl Dialect {
     /// Returns all of the dialect's names for a metric.
     pub(super) fn aliases(self, metric: &'static Metric) -> Vec<MetricAlias> {
         match self {
+            Self::CruiseControl => cruise_control::aliases(metric),
+            _ if metric.index == catalog::NAMES_WITHHELD.index => vec![MetricAlias::of(metric)],
             Self::Kafka => vec![MetricAlias::of(metric)],
             Self::Confluent => confluent::aliases(metric),
             Self::StrimziReporter => strimzi_reporter::aliases(metric),
             Self::Kminion => in_table(kminion::TABLE, metric),
             Self::Redpanda => in_table(redpanda::TABLE, metric),
-            Self::CruiseControl => cruise_control::aliases(metric),
         }
     }
 
@@ -168,7 +169,6 @@ mod tests {
     use std::collections::BTreeMap;
 
     use super::*;
-    use crate::catalog;
 
     const ALL: [Dialect; 5] =
         [Dialect::Kafka, Dialect::Confluent, Dialect::StrimziReporter, Dialect::Kminion, Dialect::Redpanda];

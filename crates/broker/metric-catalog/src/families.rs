@@ -11,6 +11,7 @@ use prometheus::proto::{
 
 use crate::catalog::{self, Kind, Metric};
 use crate::dialect::{Dialect, MetricAlias};
+use crate::names::{Audience, Named};
 pub use exposition::Exposition;
 use exposition::Lines;
 pub use text::{Number, escaped, number};
@@ -29,6 +30,9 @@ pub struct Families {
     /// For each catalog metric, its spellings and the index of each one's family.
     aliased: Vec<Vec<(MetricAlias, usize)>>,
     families: Vec<Family>,
+    /// `None` if the scrape may have all names.
+    audience: Option<Box<dyn Audience>>,
+    has_withheld: bool,
 }
 
 #[derive(Debug)]
@@ -61,7 +65,24 @@ impl Families {
         for zero in dialect.zeros() {
             families.push(Family::new(zero.name, Kind::Gauge, zero.help, true));
         }
-        Self { aliased, families }
+        Self { aliased, families, audience: None, has_withheld: false }
+    }
+
+    /// Omits each later sample with a label that names something which `audience` may not describe.
+    pub fn restrict_to(&mut self, audience: Box<dyn Audience>) {
+        self.audience = Some(audience);
+    }
+
+    /// Returns whether samples about `named` may be added. If not, the scrape reports that names were withheld.
+    pub fn admits(&mut self, named: Named<'_>) -> bool {
+        let is_allowed = self.audience.as_mut().is_none_or(|audience| audience.may_describe(named));
+        self.has_withheld |= !is_allowed;
+        is_allowed
+    }
+
+    #[must_use]
+    pub fn has_withheld(&self) -> bool {
+        self.has_withheld
     }
 
     /// Returns whether the dialect exposes the metric. If not, it need not be collected.
@@ -129,6 +150,12 @@ impl Families {
         labels: &[&str],
         sample: impl Fn(Vec<LabelPair>, Kind, f64) -> Sample,
     ) {
+        if self.audience.is_some() && self.has(metric) {
+            let pairs = metric.labels.iter().zip(labels);
+            if !pairs.filter_map(|(label, value)| Named::by_label(label, value)).all(|it| self.admits(it)) {
+                return;
+            }
+        }
         for (alias, family) in self.aliased.get(metric.index).into_iter().flatten() {
             let Some(family) = self.families.get_mut(*family) else { continue };
             let first = labels.first().copied();
@@ -258,6 +285,31 @@ mod tests {
             "{text}"
         );
         assert_eq!(text.matches("# TYPE").count(), 3);
+    }
+
+    #[test]
+    fn a_sample_needs_the_permission_for_each_of_its_names() {
+        #[derive(Debug)]
+        struct Team;
+        impl Audience for Team {
+            fn may_describe(&mut self, named: Named<'_>) -> bool {
+                matches!(named, Named::Topic("ours") | Named::Group("ours"))
+            }
+        }
+        for dialect in [Dialect::Kafka, Dialect::Confluent, Dialect::Kminion] {
+            let mut families = Families::new(dialect);
+            families.restrict_to(Box::new(Team));
+            families.set(catalog::BYTES_IN, &[], 1);
+            families.set(catalog::GROUP_LAG, &["ours", "ours", "0"], 1);
+            assert!(!families.has_withheld());
+            families.set(catalog::GROUP_LAG, &["ours", "secret", "0"], 1);
+            families.set(catalog::GROUP_LAG, &["secret", "ours", "0"], 1);
+            families.set(catalog::PRODUCE_BYTE_RATE, &["secret", ""], 1);
+            families.set(catalog::MIRROR_LAG, &["secret"], 1);
+            assert!(families.has_withheld());
+            let text = families.encode().into_text();
+            assert!(text.contains("\"ours\"") && !text.contains("secret"), "{text}");
+        }
     }
 
     #[test]

@@ -10,6 +10,7 @@
 pub mod catalog;
 pub mod dialect;
 pub mod families;
+pub mod names;
 pub mod rates;
 pub mod window;
 

@@ -3,12 +3,14 @@
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
+use metric_catalog::catalog::NAMES_WITHHELD;
 use metric_catalog::families::{escaped, number};
+use metric_catalog::names::{Audience, Named};
 use model::Uuid;
 use pushed_metrics::{Attribute, Client};
 use timebase::Monotonic;
 
-use crate::Monitoring;
+use crate::{Monitoring, Viewer};
 
 /// Info metric: always 1, with the client's details as labels.
 const INFO: &str = "ottla_telemetry_client_info";
@@ -23,17 +25,40 @@ struct Family {
     samples: Samples,
 }
 
-/// Renders every client's latest metrics as Prometheus text.
-pub fn clients(monitoring: Option<&Monitoring>, now: Monotonic) -> String {
+/// Renders the clients' latest metrics that `viewer` may see as Prometheus text.
+pub fn clients(viewer: &Viewer, monitoring: Option<&Monitoring>, now: Monotonic) -> String {
     let Some(monitoring) = monitoring else { return String::new() };
-    let (clients, lost) = monitoring.telemetry.clients(now);
+    let (mut clients, lost) = monitoring.telemetry.clients(now);
+    let has_withheld =
+        viewer.audience(&monitoring.node).is_some_and(|mut it| withhold(&mut clients, &mut *it));
     let mut text = encode(&clients);
+    let name = NAMES_WITHHELD.name;
+    let help = NAMES_WITHHELD.help.trim();
+    let _ = writeln!(text, "# HELP {name} {help}\n# TYPE {name} gauge\n{name} {}", u8::from(has_withheld));
     let _ = write!(
         text,
         "# HELP {LOST} Client telemetry samples dropped because the store was full.\n# TYPE {LOST} \
          counter\n{LOST} {lost}\n"
     );
     text
+}
+
+/// Removes the clients and values that name something which `audience` may not describe. Returns whether there were any.
+fn withhold(clients: &mut Vec<(Uuid, Client)>, audience: &mut dyn Audience) -> bool {
+    let sees_clients = audience.may_describe(Named::Cluster);
+    let mut has_withheld = false;
+    let mut admits = |attributes: &[Attribute]| {
+        let mut named =
+            attributes.iter().filter_map(|(name, value)| Named::by_label(&identifier(name), value));
+        let is_allowed = sees_clients && named.all(|it| audience.may_describe(it));
+        has_withheld |= !is_allowed;
+        is_allowed
+    };
+    clients.retain_mut(|(_, client)| {
+        client.points.retain(|point| admits(&point.attributes));
+        admits(&client.resource)
+    });
+    has_withheld
 }
 
 fn encode(clients: &[(Uuid, Client)]) -> String {
@@ -136,5 +161,42 @@ mod tests {
         );
         assert!(text.ends_with(&expected), "{text}");
         assert_eq!(identifier("9 lives"), "_9_lives");
+    }
+
+    #[test]
+    fn a_value_needs_describe_on_the_cluster_and_on_its_group_and_topic() {
+        #[derive(Debug)]
+        struct Denied(Named<'static>);
+        impl Audience for Denied {
+            fn may_describe(&mut self, named: Named<'_>) -> bool {
+                named != self.0
+            }
+        }
+        let mut receiver = Receiver::new(1000);
+        let id = Uuid::from_u128(1 << 100);
+        receiver.subscribe(id, Caller { connection: 1, details: Details::default() }, Monotonic(0)).unwrap();
+        let point = |topic: &str| Point {
+            name: "rate".to_owned(),
+            attributes: vec![("topic".to_owned(), topic.to_owned())],
+            value: 1.0,
+            is_counter: false,
+            is_delta: false,
+        };
+        let resource = vec![("group.id".to_owned(), "g".to_owned())];
+        receiver.keep(id, Ok(Pushed { resource, points: vec![point("a"), point("b")], lost: 0 }));
+        for (denied, expected) in [
+            (Named::Topic("other"), (false, Some(2))),
+            (Named::Topic("a"), (true, Some(1))),
+            (Named::Group("g"), (true, None)),
+            (Named::Cluster, (true, None)),
+        ] {
+            let mut clients = receiver.clients(Monotonic(0)).map(|(id, it)| (id, it.clone())).collect();
+            let has_withheld = withhold(&mut clients, &mut Denied(denied));
+            assert_eq!(
+                (has_withheld, clients.first().map(|(_, it)| it.points.len())),
+                expected,
+                "{denied:?}"
+            );
+        }
     }
 }

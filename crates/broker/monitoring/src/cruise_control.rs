@@ -18,6 +18,7 @@ use tokio::runtime::Handle;
 
 use crate::Monitoring;
 use crate::scrape::Scraper;
+use crate::viewer::Viewer;
 use records::{Record, Reporter};
 
 const TOPIC: &str = node::topics::CRUISE_CONTROL_METRICS;
@@ -40,8 +41,11 @@ pub(crate) async fn report(monitoring: Arc<Monitoring>) {
         let (scraping, source) = (Arc::clone(&scraper), Arc::clone(&monitoring));
         let runtime = Handle::current();
         let now = clock::read();
-        let scrape =
-            move || scraping.scrape(Dialect::CruiseControl, Some(&source), &runtime, now).into_text();
+        let scrape = move || {
+            scraping
+                .scrape(Dialect::CruiseControl, &Viewer::Unrestricted, Some(&source), &runtime, now)
+                .into_text()
+        };
         if let Ok(text) = file_work::begin(Task::restarted("cruise-control"), scrape).await {
             let written = write(&writer, node.node_id, &reporter.records(&text, now.wall), now.wall.0).await;
             if let Err(error) = &written {

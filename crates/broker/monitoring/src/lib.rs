@@ -14,6 +14,7 @@ mod resources;
 mod restored;
 mod sampler;
 mod scrape;
+mod viewer;
 
 use std::sync::Arc;
 
@@ -32,6 +33,7 @@ pub use clients::clients;
 pub use panics::panic_findings;
 pub use sampler::Sampler;
 pub use scrape::Scraper;
+pub use viewer::Viewer;
 
 #[derive(Debug)]
 pub struct Monitoring {
@@ -95,6 +97,7 @@ impl Service for Monitoring {
     }
 
     fn findings(&self) -> Vec<Finding> {
-        panic_findings(&self.node).into_iter().chain(restored::finding(&self.node)).collect()
+        let restored = [restored::finding(&self.node), restored::paused_retention(&self.node)];
+        panic_findings(&self.node).into_iter().chain(restored.into_iter().flatten()).collect()
     }
 }

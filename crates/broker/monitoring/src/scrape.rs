@@ -26,7 +26,7 @@ use timebase::Now;
 use tokio::runtime::Handle;
 use tokio::time::Instant;
 
-use crate::Monitoring;
+use crate::{Monitoring, Viewer};
 
 /// Kafka's codes for the broker state.
 const STARTING: i32 = 1;
@@ -62,11 +62,12 @@ struct ScrapeState {
 }
 
 impl Scraper {
-    /// Renders all metrics as Prometheus text, with the names of `dialect`. Before the broker serves, only
-    /// the available ones are included. `runtime` is the one whose workers are measured. This reads files.
+    /// Renders the metrics that `viewer` may see as Prometheus text, with the names of `dialect`. Before the
+    /// broker serves, only the available ones are included. `runtime` is the one whose workers are measured. This reads files.
     pub fn scrape(
         &self,
         dialect: Dialect,
+        viewer: &Viewer,
         monitoring: Option<&Monitoring>,
         runtime: &Handle,
         now: Now,
@@ -77,6 +78,9 @@ impl Scraper {
         families.set(catalog::BUILD_INFO, &[env!("CARGO_PKG_VERSION")], 1);
         families.set(catalog::BROKER_STATE, &[], state(monitoring.map(|it| &*it.node)));
         if let Some(Monitoring { node, services, telemetry, .. }) = monitoring {
+            if let Some(audience) = viewer.audience(node) {
+                families.restrict_to(audience);
+            }
             requests::collect(node, &mut memory, now.monotonic, &mut families);
             families.set(catalog::TELEMETRY_CLIENTS, &[], telemetry.client_count(now.monotonic));
             resources::collect(node, &mut families);
@@ -92,6 +96,7 @@ impl Scraper {
         }
         process::collect(runtime, &mut memory, now.wall, &mut families);
         families.set(catalog::SCRAPE_SECONDS, &[], memory.took.as_secs_f64());
+        families.set(catalog::NAMES_WITHHELD, &[], families.has_withheld());
         let text = families.encode();
         memory.took = started.elapsed();
         text

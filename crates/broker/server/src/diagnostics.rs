@@ -14,7 +14,7 @@ use console::{Console, SessionAction};
 use groups::Groups;
 use metric_catalog::dialect::Dialect;
 use model::{ApiError, ErrorCode};
-use monitoring::{Monitoring, Scraper};
+use monitoring::{Monitoring, Scraper, Viewer};
 use network::file_work;
 use node::api::{Api, ApiId, Listeners};
 use node::caller::{Caller, CallerAccess};
@@ -133,7 +133,13 @@ fn read_section(
             require(access, Operation::Alter, (ResourceType::Cluster, CLUSTER_NAME))?;
             // A new scraper leaves the rates that Prometheus sees undisturbed.
             let monitoring = Some(&*sources.monitoring);
-            let metrics = Scraper::default().scrape(Dialect::Kafka, monitoring, runtime, clock::read());
+            let metrics = Scraper::default().scrape(
+                Dialect::Kafka,
+                &Viewer::Unrestricted,
+                monitoring,
+                runtime,
+                clock::read(),
+            );
             check_size(metrics.text_bytes())?;
             Ok(metrics.into_text().into_bytes())
         }

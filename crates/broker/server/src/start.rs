@@ -25,6 +25,7 @@ mod takeover;
 pub(crate) mod test_node;
 #[cfg(test)]
 mod tests;
+mod unmounted;
 mod write_queue;
 
 use std::collections::BTreeMap;
@@ -59,6 +60,7 @@ pub use obstacles::{Inspection, inspect};
 pub use quorum_probe::active_controller;
 use runtimes::Runtimes;
 use stopping::{CLOSE_TIMEOUT, shut_down};
+pub use unmounted::check_mounted;
 
 /// The reason why the broker failed to start or had to stop.
 #[derive(Debug, thiserror::Error)]
@@ -84,6 +86,7 @@ pub enum StartError {
 /// # Errors
 /// A listener, a log directory or the metadata log cannot be used.
 pub fn run(config: Config) -> Result<(), StartError> {
+    check_mounted(&config).map_err(StartError::Failed)?;
     run_process(config, Mode::Standalone)
 }
 
@@ -139,9 +142,11 @@ async fn serve(config: Config, control: &Handle, mode: Mode<'_>) -> Result<(), S
         listeners.into_iter().partition(|bound| bound.is_for_controller);
     let shown = if config.has_role(BROKER) { &brokers } else { &controllers };
     let mut ready = ready_info(&components, shown, http.as_ref(), console.as_ref());
+    let bound_listeners: Vec<BoundListener> = shown.iter().map(bound_listener).collect();
+    let mut security = BTreeMap::new();
     let serving = {
         let _control = control.enter();
-        accept_controllers(&components.listener_context(), controllers, &connections)?
+        accept_controllers(&components.listener_context(), controllers, &connections, &mut security)?
     };
     let authenticator = components.authenticator.clone();
     let broker = tokio::select! {
@@ -154,15 +159,14 @@ async fn serve(config: Config, control: &Handle, mode: Mode<'_>) -> Result<(), S
             return Ok(());
         }
     };
-    let bound_listeners: Vec<BoundListener> = brokers.iter().map(bound_listener).collect();
     ready.durability = durability(&broker.node).to_owned();
     ready.endpoints = endpoints.urls(&broker.node.live.listeners_config(), &bound_listeners);
     let acceptors = listening::Acceptors::default();
-    let security = accept_brokers(&broker, &authenticator, brokers, &acceptors, &connections)?;
+    security.extend(accept_brokers(&broker, &authenticator, brokers, &acceptors, &connections)?);
     endpoints.serve(&broker.node, &broker.services.all, &security, &bound_listeners, &connections);
     // The console presents a listener's certificate, and those are loaded by now.
     if let Some(console) = console {
-        console.serve(&broker, bound_listeners);
+        console.serve(&broker, bound_listeners.clone());
     }
     serving.get_or_init(|| Arc::clone(&broker));
     let failures = Arc::clone(&broker.node.failures);
@@ -170,7 +174,7 @@ async fn serve(config: Config, control: &Handle, mode: Mode<'_>) -> Result<(), S
     broker.node.spawn_until_shutdown("certificate-reload", authenticator, reload);
     broker.run(&Tasks { control: control.clone(), tracker: connections.clone() });
     if let Some(http) = &http {
-        http.serving(&broker.services.monitoring);
+        http.serving(&broker.services.monitoring, &security, &bound_listeners);
     }
     let failure = tokio::select! {
         () = stop => None,

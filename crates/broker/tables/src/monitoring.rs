@@ -5,6 +5,7 @@ use std::sync::Arc;
 use client::admin::tables::TableReport;
 use findings::{Finding, checks};
 use metric_catalog::families::Families;
+use metric_catalog::names::Named;
 use metric_catalog::{Collector, catalog};
 use model::clamp;
 use node::failures::RECENT;
@@ -69,6 +70,9 @@ impl Collector for TableCollector {
     fn collect(&mut self, _: Now, families: &mut Families) {
         let node = &self.0.host.node;
         for (report, _) in owned(&self.0) {
+            if !families.admits(Named::Topic(&report.topic)) {
+                continue;
+            }
             let name = &*report.name;
             families.set(catalog::TABLE_STATE, &[name, &report.state], 1_u64);
             let Some(lag_ms) = report.lag_ms else { continue };

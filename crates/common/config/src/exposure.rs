@@ -52,7 +52,7 @@ pub(super) fn advice(config: &Config) -> Vec<String> {
     };
     let mut advice: Vec<String> = config.unauthenticated_controller_listeners().iter().map(warning).collect();
     let is_remote = config.metrics_listener().is_some_and(|(host, _)| !is_loopback(&host));
-    if is_remote && MetricsAccess::new(config).is_ok_and(|it| it.needs_credentials() && it.tls.is_none()) {
+    if is_remote && MetricsAccess::new(config).is_ok_and(|it| it.has_credentials() && !it.offers_tls()) {
         advice.push(format!(
             "the credentials for metrics cross the network unencrypted; set {}",
             keys::OTTLA_METRICS_SSL_LISTENER_NAME

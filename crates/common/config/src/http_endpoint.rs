@@ -39,6 +39,14 @@ impl HttpEndpoint {
         hosts_key: keys::OTTLA_TABLE_ALLOWED_HOSTS,
         is_on_demand: true,
     };
+    /// The metrics listener. It is not in [`Self::ALL`], because it also serves callers that have not authenticated.
+    pub const METRICS: Self = Self {
+        name: "metrics",
+        address_key: keys::OTTLA_METRICS_LISTENER,
+        security_key: keys::OTTLA_REGISTRY_SECURITY_LISTENER_NAME,
+        hosts_key: keys::OTTLA_METRICS_ALLOWED_HOSTS,
+        is_on_demand: false,
+    };
     pub const ALL: [Self; 2] = [Self::REGISTRY, Self::CATALOG];
 
     /// Returns the host and port, or `None` if the endpoint is disabled.
@@ -77,13 +85,15 @@ impl HttpEndpoint {
     }
 
     /// Returns the default address in a container, where no published port leads to loopback: the default port on
-    /// the Kafka listener's host.
+    /// the Kafka listener's host. Returns `None` if callers would send their passwords there without TLS.
     pub(super) fn container_address(&self, config: &Config) -> Option<String> {
-        Some(host_and_port(&self.security_listener(config)?.host, self.address(config)?.1))
+        let Listener { host, protocol, .. } = self.security_listener(config)?;
+        let (_, port) = self.address(config)?;
+        (protocol.has_tls() || !protocol.has_sasl()).then(|| host_and_port(&host, port))
     }
 }
 
-fn authenticates(config: &Config, listener: &Listener) -> bool {
+pub(super) fn authenticates(config: &Config, listener: &Listener) -> bool {
     let needs_certificate = |tls: TlsConfig| tls.client_auth == ClientAuth::Required;
     listener.protocol.has_sasl()
         || listener.protocol.has_tls()
@@ -113,8 +123,7 @@ mod tests {
     use super::*;
     use crate::{Origin, Sources};
 
-    const PROTOCOLS: &str =
-        "OPEN:PLAINTEXT,WIDE:PLAINTEXT,TLS:SSL,MTLS:SSL,USERS:SASL_PLAINTEXT,NODES:SASL_PLAINTEXT";
+    const PROTOCOLS: &str = "OPEN:PLAINTEXT,WIDE:PLAINTEXT,TLS:SSL,MTLS:SSL,USERS:SASL_PLAINTEXT,NODES:SASL_PLAINTEXT,SAFE:SASL_SSL";
 
     /// Loads a configuration whose first listener is the inter-broker one.
     fn load(listeners: &str, more: &[&str], is_container: bool) -> Result<Config, String> {
@@ -184,13 +193,42 @@ mod tests {
     }
 
     #[test]
+    fn a_container_takes_passwords_in_clear_only_at_an_address_that_it_is_given() {
+        let listeners = "OPEN://0.0.0.0:1,USERS://0.0.0.0:2";
+        for endpoint in HttpEndpoint::ALL {
+            let host = |more: &[&str]| endpoint.address(&load(listeners, more, true).unwrap()).unwrap().0;
+            assert_eq!(host(&[]), "localhost");
+            assert_eq!(host(&[&format!("{}=0.0.0.0:3", endpoint.address_key)]), "0.0.0.0");
+        }
+    }
+
+    #[test]
+    fn anonymous_scrapes_have_a_principal_only_where_the_registry_would_admit_them() {
+        let named = "ottla.registry.security.listener.name=OPEN";
+        for (listeners, more, expected) in [
+            ("OPEN://localhost:1", &[][..], true),
+            ("OPEN://:1,TLS://:2", &[], true),
+            ("OPEN://:1", &["ottla.metrics.bearer.token=hush", "ottla.metrics.access=principal"], false),
+            ("OPEN://:1,USERS://:2", &[], false),
+            ("OPEN://:1,USERS://:2", &["ottla.registry.listener=none"], false),
+            ("MTLS://:1,OPEN://:2", &[], false),
+            ("MTLS://:1,OPEN://:2", &[named], true),
+            ("MTLS://:1,OPEN://localhost:2", &[named], false),
+        ] {
+            let config = load(listeners, &[more, &["ottla.metrics.listener=:9644"]].concat(), false).unwrap();
+            let access = crate::MetricsAccess::new(&config).unwrap();
+            assert_eq!(access.admits_anonymous, expected, "{listeners} {more:?}");
+        }
+    }
+
+    #[test]
     fn a_container_listens_on_the_host_of_its_kafka_listener() {
         let address = |listeners: &str, more: &[&str]| {
             load(listeners, more, true).unwrap().get_str(keys::OTTLA_REGISTRY_LISTENER)
         };
         assert_eq!(address("OPEN://0.0.0.0:1", &[]), "0.0.0.0:8081");
         assert_eq!(address("OPEN://localhost:1", &[]), "localhost:8081");
-        assert_eq!(address("OPEN://localhost:1,USERS://kafka:2", &[]), "kafka:8081");
+        assert_eq!(address("OPEN://localhost:1,SAFE://kafka:2", &[]), "kafka:8081");
         assert_eq!(address("OPEN://:1", &["ottla.registry.listener=none"]), "none");
         let config = load("OPEN://:1", &[], true).unwrap();
         assert_eq!(*config.origin(keys::OTTLA_REGISTRY_LISTENER), Origin::Place);

@@ -25,8 +25,10 @@ pub mod key;
 pub mod keys;
 mod listener_config;
 pub mod listeners;
+mod local_users;
 mod login_module;
 mod metrics_access;
+mod near_miss;
 mod nearest;
 mod oauth;
 mod origin;
@@ -71,7 +73,8 @@ pub use kerberos::{KRB5_CONF_PROPERTY, KerberosConfig, KerberosCredentials, Tick
 pub use key::ConfigKey;
 pub use listener_config::ListenerConfig;
 pub use listeners::{Listener, SecurityProtocol};
-pub use metrics_access::MetricsAccess;
+pub use local_users::LocalUsers;
+pub use metrics_access::{MetricsAccess, MetricsPolicy};
 pub use nearest::nearest;
 pub use oauth::{JwksLocation, JwksSchedule, TokenConfig, provider_tls};
 pub use origin::{Origin, Setting};
@@ -112,6 +115,8 @@ pub struct Sources {
     pub data_dir: Option<PathBuf>,
     /// Whether the environment is a container's, in which every `KAFKA_…` variable is meant for the node.
     pub is_container: bool,
+    /// Whether the command runs in the container image, and so must read the variables' escapes as the entry point does.
+    pub is_in_image: bool,
 }
 
 /// A validated configuration.
@@ -142,7 +147,8 @@ impl Config {
     pub fn load(sources: &Sources) -> Result<Self, ConfigErrors> {
         let mut config = Self::load_values(sources)?;
         // Cross-key rules are checked only once every individual value is valid.
-        let mut problems = ignored_security::check(&config, sources.is_container);
+        let mut problems = ignored_security::check(&mut config, sources.is_container);
+        problems.extend(near_miss::check(&config, sources.is_container));
         problems.extend(rules::check(&config));
         if !problems.is_empty() {
             return Err(ConfigErrors { problems, warnings: config.warnings });
@@ -178,7 +184,9 @@ impl Config {
             problems.append(&mut errors.problems);
             ImageVariables::default()
         });
-        let mut from_environment = environment::read(&variables.others());
+        let has_escapes = sources.is_container || sources.is_in_image;
+        let is_literal = |name: &str| !has_escapes || variables.is_from_file(name);
+        let mut from_environment = environment::read(&variables.others(), &is_literal);
         from_environment.settings.retain(|setting| !providers::is_only_referenced(setting, &settings));
         problems.append(&mut from_environment.problems);
         settings.append(&mut from_environment.settings);

@@ -68,6 +68,13 @@ checks! {
     BROKER_UNREACHABLE = "KafkaNotScraped", Critical, Brokers,
         "Start the node if it is down. If it runs, check the network and its advertised.listeners.",
         alert("up{job=~\"kafka.*\"} == 0", "3m", "{{ $labels.instance }} does not respond");
+    NAMES_WITHHELD = "KafkaMetricsWithheld", Warning, Brokers,
+        "Give the scrape job the metrics token, or a Kafka user with Describe on the cluster and on all topics and groups. If the cluster needs no credentials, add the target's host name to ottla.metrics.allowed.hosts.",
+        alert(
+            "ottla_scrape_names_withheld > 0",
+            "5m",
+            "Job {{ $labels.job }} does not get all topics and groups from {{ $labels.instance }}, so their alerts cannot fire"
+        );
     BROKER_CUT_OFF = "KafkaBrokerCutOff", Critical, Brokers,
         "Check the network and the firewalls between the nodes, and the broker's log.";
     WRONG_ADDRESS = "KafkaWrongAddress", Critical, Brokers,
@@ -218,7 +225,9 @@ checks! {
     MIN_ISR_TOO_HIGH = "KafkaMinIsrTooHigh", Warning, Partitions,
         "Add a replica with `ottla partition move TOPIC --replicas FACTOR`, or run `ottla config set topic:TOPIC min.insync.replicas=COUNT`.";
     TOO_FEW_REPLICAS = "KafkaTooFewReplicas", Warning, Partitions,
-        "Set default.replication.factor for new topics, and run `ottla partition move TOPIC --replicas FACTOR`.";
+        "Add replicas with `ottla partition move TOPIC --replicas FACTOR`.";
+    SINGLE_REPLICA = "KafkaSingleReplica", Warning, Partitions,
+        "Add replicas with `ottla partition move TOPIC --replicas FACTOR`, or accept one with `ottla config set topic:TOPIC min.insync.replicas=1`.";
     INTERNAL_TOPIC_REPLICAS = "KafkaInternalTopicReplicas", Warning, Partitions,
         "Add replicas with `ottla partition move TOPIC --replicas FACTOR`.";
 
@@ -284,6 +293,8 @@ checks! {
         );
     RESTORE_UNCONFIRMED = "KafkaRestoreUnconfirmed", Degraded, Brokers,
         "If this cluster replaces the one that it was copied from, run `ottla cluster confirm-original`. In a restore drill, leave it waiting.";
+    RESTORE_PAUSES_RETENTION = "KafkaRestorePausesRetention", Warning, Brokers,
+        "Raise retention.ms of the topics whose old records you need. Then run `ottla cluster confirm-original`, unless this is a restore drill.";
     UNKNOWN_REMOTE_OBJECTS = "KafkaUnknownRemoteObjects", Warning, Disks,
         "Review `ottla remote list-unknown`. If no other cluster uses these objects, run `ottla remote delete-unknown`.",
         alert(

@@ -45,6 +45,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} does not respond"
           action: "Start the node if it is down. If it runs, check the network and its advertised.listeners."
+      - alert: KafkaMetricsWithheld
+        expr: "ottla_scrape_names_withheld > 0"
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Job {{ $labels.job }} does not get all topics and groups from {{ $labels.instance }}, so their alerts cannot fire"
+          action: "Give the scrape job the metrics token, or a Kafka user with Describe on the cluster and on all topics and groups. If the cluster needs no credentials, add the target's host name to ottla.metrics.allowed.hosts."
       - alert: KafkaWrongAddress
         expr: "increase(ottla_peer_misdirected_connections_total[2m]) > 0"
         for: 5m

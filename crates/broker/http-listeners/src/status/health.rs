@@ -50,7 +50,7 @@ pub(super) fn reasons(node: Option<&Node>, shows_paths: bool) -> Vec<String> {
 }
 
 #[test]
-fn a_directory_is_named_only_to_callers_that_may_read_metrics() {
+fn a_directory_is_named_only_to_callers_that_may_see_all_names() {
     let named = [true, false].map(|shows_paths| directory(Path::new("/data"), shows_paths));
     assert_eq!(named, ["log directory /data", "a log directory"]);
 }

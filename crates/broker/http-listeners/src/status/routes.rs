@@ -4,24 +4,25 @@ use std::convert::Infallible;
 use std::fmt::Write;
 use std::sync::Arc;
 
-use axum::Router;
 use axum::body::Body;
 use axum::extract::{Request, State};
-use axum::http::{StatusCode, header};
+use axum::http::{HeaderMap, StatusCode, Uri, header};
 use axum::middleware::{self, Next};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
+use axum::{Extension, Router};
 use futures_util::stream;
 use metric_catalog::dialect::Dialect;
 use metric_catalog::families::Exposition;
+use monitoring::Viewer;
 use network::file_work;
 use node::clock;
 use supervisor::Task;
 use tokio::runtime::Handle;
 use tokio::sync::Semaphore;
 
-use super::access::{Denial, Encrypted};
 use super::{HttpState, health};
+use crate::accept::Peer;
 
 const TEXT: &str = "text/plain; charset=utf-8";
 const JSON: &str = "application/json";
@@ -57,7 +58,7 @@ const ENDPOINTS: &[(&str, &str)] = &[
 pub(super) fn router(state: Arc<HttpState>) -> Router {
     let mut router = Router::new();
     for (path, dialect, _) in DIALECTS {
-        router = router.route(path, get(|state| metrics(state, *dialect)));
+        router = router.route(path, get(|state, viewer| metrics(state, viewer, *dialect)));
     }
     router
         .route("/", get(index))
@@ -90,16 +91,26 @@ async fn check_identity(State(state): State<Arc<HttpState>>, request: Request, n
     next.run(request).await
 }
 
-fn check_access(state: &HttpState, request: &Request) -> Result<(), Denial> {
-    state.access.check(request.headers(), request.extensions().get::<Encrypted>().is_some())
-}
-
-async fn guard(State(state): State<Arc<HttpState>>, request: Request, next: Next) -> Response {
-    let checked = check_access(&state, &request);
-    match checked {
-        Ok(()) => next.run(request).await,
+/// Refuses the request, or gives it the extension [`Viewer`].
+async fn guard(
+    State(state): State<Arc<HttpState>>,
+    Extension(peer): Extension<Peer>,
+    mut request: Request,
+    next: Next,
+) -> Response {
+    match state.access.viewer(request.headers(), &peer).await {
+        Ok(viewer) => {
+            request.extensions_mut().insert(viewer);
+            next.run(request).await
+        }
         Err(denial) => state.access.response(denial),
     }
+}
+
+/// Returns whether a probe's response may name partitions and paths.
+async fn shows_names(state: &HttpState, headers: &HeaderMap, peer: &Peer) -> bool {
+    let Some(node) = state.node() else { return false };
+    state.access.viewer(headers, peer).await.is_ok_and(|viewer| viewer.sees_everything(node))
 }
 
 async fn index() -> Response {
@@ -111,20 +122,23 @@ async fn index() -> Response {
     answer(StatusCode::OK, TEXT, text)
 }
 
-async fn metrics(State(state): State<Arc<HttpState>>, dialect: Dialect) -> Response {
+async fn metrics(
+    State(state): State<Arc<HttpState>>,
+    Extension(viewer): Extension<Viewer>,
+    dialect: Dialect,
+) -> Response {
     let runtime = Handle::current();
     collected(state, move |state| {
-        state.scraper.scrape(dialect, state.monitoring.get().map(Arc::as_ref), &runtime, clock::read())
+        let monitoring = state.monitoring.get().map(Arc::as_ref);
+        state.scraper.scrape(dialect, &viewer, monitoring, &runtime, clock::read())
     })
     .await
 }
 
-async fn clients(State(state): State<Arc<HttpState>>) -> Response {
-    collected(state, |state| {
-        Exposition::from_text(&monitoring::clients(
-            state.monitoring.get().map(Arc::as_ref),
-            clock::monotonic(),
-        ))
+async fn clients(State(state): State<Arc<HttpState>>, Extension(viewer): Extension<Viewer>) -> Response {
+    collected(state, move |state| {
+        let monitoring = state.monitoring.get().map(Arc::as_ref);
+        Exposition::from_text(&monitoring::clients(&viewer, monitoring, clock::monotonic()))
     })
     .await
 }
@@ -161,16 +175,25 @@ async fn livez() -> Response {
     answer(StatusCode::OK, TEXT, "ok\n".to_owned())
 }
 
-async fn readyz(State(state): State<Arc<HttpState>>, request: Request) -> Response {
-    let (node, shows_paths) = (state.node(), check_access(&state, &request).is_ok());
+async fn readyz(
+    State(state): State<Arc<HttpState>>,
+    Extension(peer): Extension<Peer>,
+    headers: HeaderMap,
+) -> Response {
+    let node = state.node();
+    let shows_paths = shows_names(&state, &headers, &peer).await;
     outcome("ready", (health::reasons(node, shows_paths), health::warnings(node, shows_paths)))
 }
 
-async fn caught_up(State(state): State<Arc<HttpState>>, request: Request) -> Response {
-    let shows_names = check_access(&state, &request).is_ok();
+async fn caught_up(
+    State(state): State<Arc<HttpState>>,
+    Extension(peer): Extension<Peer>,
+    headers: HeaderMap,
+    uri: Uri,
+) -> Response {
+    let shows_names = shows_names(&state, &headers, &peer).await;
     let mut unready = health::reasons(state.node(), shows_names);
-    let needs_quorum =
-        !request.uri().query().unwrap_or_default().split('&').any(|it| it == "quorum=optional");
+    let needs_quorum = !uri.query().unwrap_or_default().split('&').any(|it| it == "quorum=optional");
     unready.retain(|reason| needs_quorum || reason != health::NO_CONTROLLER);
     let verdict = match state.shared_node().filter(|_| unready.is_empty()) {
         Some(node) if !needs_quorum => {
@@ -182,8 +205,12 @@ async fn caught_up(State(state): State<Arc<HttpState>>, request: Request) -> Res
     outcome("caught_up", verdict)
 }
 
-async fn safe_to_stop(State(state): State<Arc<HttpState>>, request: Request) -> Response {
-    let shows_names = check_access(&state, &request).is_ok();
+async fn safe_to_stop(
+    State(state): State<Arc<HttpState>>,
+    Extension(peer): Extension<Peer>,
+    headers: HeaderMap,
+) -> Response {
+    let shows_names = shows_names(&state, &headers, &peer).await;
     let verdict = match state.shared_node() {
         Some(node) => state.restarts.safe_to_stop(node).await.render(shows_names),
         // A node that cannot finish starting must be able to restart.

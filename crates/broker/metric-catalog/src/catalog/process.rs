@@ -49,4 +49,6 @@ metrics! {
     DISK_CANCELLED = Gauge "kafka_server_kafkaserver_linux_disk_cancelled_write_bytes" [];
     /// Duration of the previous scrape, in seconds.
     SCRAPE_SECONDS = Gauge "ottla_scrape_duration_seconds" [];
+    /// 1 if this scrape omits series because its principal may not describe what they name, otherwise 0. Every metrics path has it.
+    NAMES_WITHHELD = Gauge "ottla_scrape_names_withheld" [];
 }

@@ -95,11 +95,12 @@ fn endpoint(advertised_listener: &Listener, own: &str, address: SocketAddr) -> E
 }
 
 /// Starts accepting on the controller listeners. Other controllers are served at once, and other clients once
-/// the broker is stored in the returned cell.
+/// the broker is stored in the returned cell. Adds the security setup of each listener to `security`.
 pub(super) fn accept_controllers(
     listener_context: &ListenerContext,
     listeners: Vec<BoundSocket>,
     connections: &TaskTracker,
+    security: &mut BTreeMap<Arc<str>, ListenerSecurity>,
 ) -> Result<Arc<OnceLock<Arc<Broker>>>, StartError> {
     let serving: Arc<OnceLock<Arc<Broker>>> = Arc::default();
     spawn_restarting("idle-connections", Arc::clone(&listener_context.connections), ConnectionRegistry::reap);
@@ -109,6 +110,7 @@ pub(super) fn accept_controllers(
         let (controller, broker) = (Arc::clone(&listener_context.controller), Arc::clone(&serving));
         let frame_len_max = listener_context.frame_len_max;
         let entrance = listener_context.authenticator.gate(&bound.name).map_err(StartError::Failed)?;
+        security.insert(Arc::clone(&bound.name), entrance.clone());
         let access = Arc::clone(&listener_context.access);
         let gate = listener_context.connections.gate(&bound.name, Share::Uncounted);
         let accept = accept_loop(listener, gate, move |stream, peer, slot| {

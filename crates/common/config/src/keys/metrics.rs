@@ -13,11 +13,20 @@ config_keys! {
     /// Serves metrics only over TLS, with the certificate and the other TLS settings of this listener. METRICS
     /// selects listener.name.metrics.ssl.*, with ssl.* as the fallback. Health probes also answer plain HTTP.
     OTTLA_METRICS_SSL_LISTENER_NAME = "ottla.metrics.ssl.listener.name", string().medium();
-    /// User name that scrapers must send with basic authentication. Health probes need no credentials.
+    /// Who gets which metrics. With principal, anyone gets the node-wide series, and a scrape has the names of
+    /// topics, groups and users only if its principal may describe them. With credentials, a scrape is refused
+    /// unless it has ottla.metrics.username or ottla.metrics.bearer.token; this is the default if one of them is
+    /// set, and principal otherwise. With open, anyone gets everything.
+    OTTLA_METRICS_ACCESS = "ottla.metrics.access", string().one_of(&["principal", "credentials", "open"]).medium();
+    /// Host names under which a scrape without TLS or credentials gets names, besides localhost, IP addresses, the
+    /// advertised hosts, names without a dot, and those in .local, .internal and .svc; * allows all. The check
+    /// protects against DNS rebinding.
+    OTTLA_METRICS_ALLOWED_HOSTS = "ottla.metrics.allowed.hosts", list().default("").low();
+    /// User name with which a scraper gets all metrics, by basic authentication. Health probes need no credentials.
     OTTLA_METRICS_USERNAME = "ottla.metrics.username", string().medium();
     /// Password of ottla.metrics.username.
     OTTLA_METRICS_PASSWORD = "ottla.metrics.password", password().medium();
-    /// Bearer token that scrapers must send. If ottla.metrics.username is set too, either is accepted.
+    /// Bearer token with which a scraper gets all metrics. If ottla.metrics.username is set too, either is accepted.
     OTTLA_METRICS_BEARER_TOKEN = "ottla.metrics.bearer.token", password().medium();
     /// Whether a scrape has each group's offset and lag per partition. If false, it has only the series per group
     /// and topic, which keeps it small when there are many offsets.

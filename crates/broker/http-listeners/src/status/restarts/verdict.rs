@@ -14,7 +14,7 @@ pub(in crate::status) struct Verdict {
 pub(super) struct Message {
     /// Contains no names or addresses.
     text: String,
-    /// Only for callers that may read the metrics.
+    /// Only for callers that may see all names.
     detail: Option<String>,
 }
 
