@@ -1,6 +1,6 @@
 # A secured cluster of three brokers: TLS on every listener, SCRAM authentication and ACLs.
 #
-#   printf 'ADMIN_PASSWORD=%s\nNODE_PASSWORD=%s\n' $(openssl rand -hex 16) $(openssl rand -hex 16) > docker/.env
+#   for name in ADMIN_PASSWORD NODE_PASSWORD KAFKA_OTTLA_METRICS_BEARER_TOKEN; do echo $name=$(openssl rand -hex 16); done > docker/.env
 #   docker compose -f docker/compose-secure.yaml up
 #
 # There are no default passwords. Keep docker/.env: the passwords are stored in the volumes at the first start.
@@ -14,6 +14,8 @@
 #
 # From other containers: broker-1:9092 and so on.
 # The schema registry: https://localhost:28081, :38081 and :48081, or https://broker-1:8081 and so on, with the same user and CA.
+# Metrics: https://localhost:29644/metrics, :39644 and :49644, or https://broker-1:9644/metrics and so on. They name topics and groups
+# only to a scraper with the bearer token in docker/.env, or with a user's password.
 # The console: https://localhost:29645, :39645 and :49645. Each shows the whole cluster.
 
 x-ottla: &ottla
@@ -53,6 +55,10 @@ x-cluster: &cluster
   KAFKA_AUTHORIZER_CLASS_NAME: org.apache.kafka.metadata.authorizer.StandardAuthorizer
   KAFKA_SUPER_USERS: User:node;User:admin
 
+  # The value comes from docker/.env.
+  KAFKA_OTTLA_METRICS_BEARER_TOKEN:
+  KAFKA_OTTLA_METRICS_ACCESS: principal
+
 services:
   # Creates the certificates once, then exits.
   certificates:
@@ -68,6 +74,7 @@ services:
     ports:
       - "127.0.0.1:${OTTLA_PORT_1:-29092}:${OTTLA_PORT_1:-29092}"
       - "127.0.0.1:${OTTLA_REGISTRY_PORT_1:-28081}:8081"
+      - "127.0.0.1:${OTTLA_METRICS_PORT_1:-29644}:9644"
       - "127.0.0.1:${OTTLA_CONSOLE_PORT_1:-29645}:9645"
     volumes: ["broker-1:/var/lib/kafka/data", "tables:/var/lib/kafka/tables", "secrets:/etc/kafka/secrets:ro"]
     environment:
@@ -81,6 +88,7 @@ services:
     ports:
       - "127.0.0.1:${OTTLA_PORT_2:-39092}:${OTTLA_PORT_2:-39092}"
       - "127.0.0.1:${OTTLA_REGISTRY_PORT_2:-38081}:8081"
+      - "127.0.0.1:${OTTLA_METRICS_PORT_2:-39644}:9644"
       - "127.0.0.1:${OTTLA_CONSOLE_PORT_2:-39645}:9645"
     volumes: ["broker-2:/var/lib/kafka/data", "tables:/var/lib/kafka/tables", "secrets:/etc/kafka/secrets:ro"]
     environment:
@@ -94,6 +102,7 @@ services:
     ports:
       - "127.0.0.1:${OTTLA_PORT_3:-49092}:${OTTLA_PORT_3:-49092}"
       - "127.0.0.1:${OTTLA_REGISTRY_PORT_3:-48081}:8081"
+      - "127.0.0.1:${OTTLA_METRICS_PORT_3:-49644}:9644"
       - "127.0.0.1:${OTTLA_CONSOLE_PORT_3:-49645}:9645"
     volumes: ["broker-3:/var/lib/kafka/data", "tables:/var/lib/kafka/tables", "secrets:/etc/kafka/secrets:ro"]
     environment:

@@ -56,6 +56,7 @@ NODE_PORTS: Values = {
         "ssl.principal.mapping.rules": r"RULE:^CN=(\w+)$/$1/,DEFAULT",
         "min.insync.replicas": 3,
         "broker.rack": "${env:PATH}",
+        "ottla.metrics.bearer.token": "${env:PATH}",
     },
 }
 SIGN_ON: Values = SECURED | {
@@ -70,6 +71,7 @@ SIGN_ON: Values = SECURED | {
     }
 }
 SINGLE: Values = {"brokers": {"replicas": 1}, "tls": {"interNode": {"enabled": False}}, "registry": {"enabled": False}}
+CLEAR_PASSWORDS: Values = {"listeners": {"internal": {"authentication": "scram"}}}
 
 # Invalid values, and a part of the message.
 REJECTED = [
@@ -81,6 +83,7 @@ REJECTED = [
     ("authorization.enabled=true,tls.interNode.enabled=false", "needs tls.interNode.enabled"),
     ("authorization.superUsers={User:admin}", "set authorization.enabled=true"),
     (r"config.log\.dirs=/data", "see brokers.storage"),
+    (r"config.ottla\.registry\.listener=:8082", "only to :8081"),
     ("config.log.retention.hours=1", "escape its dots"),
     (r"config.min\.insync\.replicas=4", "brokers.replicas is only 3"),
     ("fullnameOverride=Kafka", "set fullnameOverride"),
@@ -253,6 +256,47 @@ def check_config_hook(node_ports: Objects) -> None:
     assert "log.retention.hours" in run(BINARY, *arguments(render({"config": {"log.retention.hours": "3d"}})), succeeds=False)
 
 
+def check_metrics_token(secured: Objects, node_ports: Objects) -> None:
+    """Checks that the hook, the nodes and the ServiceMonitor agree on the token, and that the values can replace it."""
+    reference = {"name": "ottla-metrics", "key": "token"}
+    assert "--secret=ottla-metrics" in secured["Job/ottla-create-token"]["spec"]["template"]["spec"]["containers"][0]["args"]
+    assert secured["ServiceMonitor/ottla"]["spec"]["endpoints"][0]["authorization"] == {"credentials": reference}
+    for template in pod_templates(secured, "StatefulSet"):
+        assert {"name": "KAFKA_OTTLA_METRICS_BEARER_TOKEN", "valueFrom": {"secretKeyRef": reference}} in template["spec"]["containers"][0]["env"]
+        assert "ottla.metrics.access=principal" in properties(template)
+    assert "ottla-metrics" not in json.dumps(node_ports) and "ottla.metrics.access" not in json.dumps(node_ports)
+    opened = properties(broker(render({"config": {"ottla.metrics.access": "open"}})))
+    assert [line for line in opened if line.startswith("ottla.metrics.access")] == ["ottla.metrics.access=open"]
+
+
+def check_registry_address(default: Objects, secured: Objects) -> None:
+    def exposure(objects: Objects) -> tuple[str, bool]:
+        (line,) = (line for line in properties(broker(objects)) if line.startswith("ottla.registry.listener="))
+        return line.split("=")[1], any(port["port"] == 8081 for port in objects["Service/ottla"]["spec"]["ports"])
+
+    assert exposure(default) == exposure(secured) == (":8081", True)
+    assert exposure(render(CLEAR_PASSWORDS)) == ("localhost:8081", False)
+    assert exposure(render(CLEAR_PASSWORDS | {"config": {"ottla.registry.listener": ":8081"}})) == (":8081", True)
+
+
+def check_network_policy(default: Objects, secured: Objects) -> None:
+    def rules(objects: Objects) -> list[tuple[Any, list[int]]]:
+        """Returns the peers and ports of each rule. None and the empty list stand for all."""
+        policy = objects["NetworkPolicy/ottla"]["spec"]
+        assert policy["podSelector"]["matchLabels"].items() <= broker(objects)["metadata"]["labels"].items()
+        return [(rule.get("from"), [port["port"] for port in rule.get("ports", [])]) for rule in policy["ingress"]]
+
+    namespace: tuple[Any, list[int]] = ([{"podSelector": {}}], [])
+    assert rules(default) == [namespace, (None, [9644])]
+    peers = [{"namespaceSelector": {"matchLabels": {"team": "shop"}}}]
+    shared = {"networkPolicy": {"from": peers}, "listeners": {"external": {"enabled": True}}, "tls": {"secretName": "certificate"}}
+    assert rules(render(shared)) == [namespace, (None, [9644, 9094]), (peers, [9092, 8081])]
+    assert rules(render(CLEAR_PASSWORDS, "--set=tls.interNode.enabled=false")) == [namespace, (None, [9644, 9092])]
+    assert "NetworkPolicy/ottla" not in secured | render({"networkPolicy": {"enabled": False}})
+    # The values of an older chart, with --reuse-values.
+    assert rules(render({"networkPolicy": None})) == rules(default)
+
+
 def main() -> None:
     run(HELM, "lint", "--strict", CHART)
     chart = yaml.safe_load((CHART / "Chart.yaml").read_text())
@@ -260,7 +304,7 @@ def main() -> None:
     default, secured, node_ports, single = (render(values) for values in ({}, SECURED, NODE_PORTS, SINGLE))
     with tempfile.TemporaryDirectory() as directory:
         write_secrets(Path(directory))
-        for objects in (default, secured, node_ports, single, render(SIGN_ON)):
+        for objects in (default, secured, node_ports, single, render(SIGN_ON), render(CLEAR_PASSWORDS)):
             check_variant(objects, Path(directory))
     check_defaults(default)
     check_restarts(default, secured)
@@ -268,6 +312,9 @@ def main() -> None:
     check_details(secured, node_ports)
     check_node_subject(node_ports)
     check_config_hook(node_ports)
+    check_metrics_token(secured, node_ports)
+    check_registry_address(default, secured)
+    check_network_policy(default, secured)
     for setting, message in REJECTED:
         error = run(HELM, "template", CHART, f"--set={setting}", succeeds=False)
         assert message in error, f"{setting}: {error}"

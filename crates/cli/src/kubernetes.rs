@@ -4,7 +4,7 @@
 //! |---|---|
 //! | `start` | As each node's pod |
 //! | `pre-stop` | In a node's pod, before it receives SIGTERM |
-//! | `check-config`, `create-certificate`, `resize` | In a hook, before Helm installs or changes anything |
+//! | `check-config`, `create-certificate`, `create-token`, `resize` | In a hook, before Helm installs or changes anything |
 //! | `set-users` | In a hook, afterwards |
 
 mod api;
@@ -16,6 +16,7 @@ mod resize;
 mod settings;
 mod start;
 mod terminating;
+mod token;
 mod users;
 mod volume;
 mod waiter;
@@ -37,6 +38,8 @@ pub(super) enum KubernetesVerb {
     CheckConfig(settings::SettingsArgs),
     /// Create a Secret with a certificate for the nodes, unless it exists
     CreateCertificate(certificate::CertificateArgs),
+    /// Create a Secret with a token for scraping the metrics, unless it exists
+    CreateToken(token::TokenArgs),
     /// Prepare the cluster for a new number of pods in a StatefulSet
     Resize(resize::ResizeArgs),
     /// Create or update SCRAM users from a directory of password files
@@ -50,6 +53,7 @@ pub(super) fn run(verb: &KubernetesVerb) -> ExitCode {
         KubernetesVerb::PreStop(args) => pre_stop::run(args).map(|()| ExitCode::SUCCESS),
         KubernetesVerb::CheckConfig(args) => Ok(settings::run(args)),
         KubernetesVerb::CreateCertificate(args) => certificate::run(args).map(|()| ExitCode::SUCCESS),
+        KubernetesVerb::CreateToken(args) => token::run(args).map(|()| ExitCode::SUCCESS),
         KubernetesVerb::Resize(args) => resize::run(args).map(|()| ExitCode::SUCCESS),
         KubernetesVerb::SetUsers(args) => users::run(args).map(|()| ExitCode::SUCCESS),
     };

@@ -1,5 +1,5 @@
 # The defaults give three nodes that are both broker and controller, with mutual TLS between them.
-# Clients inside the Kubernetes cluster connect in plaintext. See docs/kubernetes.md.
+# Clients in the release's namespace connect in plaintext. See docs/kubernetes.md.
 
 # Prefix of all object names. The default is the release's name, with "-ottla" added unless it contains "ottla".
 fullnameOverride: ""
@@ -93,6 +93,14 @@ listeners:
     loadBalancerSourceRanges: []
     externalTrafficPolicy: Cluster
 
+# If the internal listener has no authentication, or tls.interNode is off, a NetworkPolicy closes the unsecured ports to other namespaces.
+networkPolicy:
+  # The default is true for a new release. An upgrade keeps what the release had.
+  enabled: null
+  # Further clients, in the syntax of a NetworkPolicy:
+  #   - namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: shop}}
+  from: []
+
 # Secrets have tls.crt, tls.key and ca.crt, as cert-manager writes them. A renewal needs no restart.
 tls:
   # The certificate of the listeners that have tls: true. Client certificates are checked against its ca.crt.
@@ -134,7 +142,8 @@ console:
   # Addresses or CIDR ranges of reverse proxies.
   trustedProxies: []
 
-# The schema registry, on port 8081, with the TLS and authentication of the internal listener.
+# The schema registry, on port 8081, with the TLS and authentication of the internal listener. With scram but no TLS it stays on
+# loopback. To let it take passwords in clear, set ottla.registry.listener: ":8081" in `config`.
 registry:
   enabled: true
 
@@ -144,7 +153,7 @@ tieredStorage:
   # A Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. For a role, use serviceAccount.annotations instead.
   secretName: ""
 
-# Both need the Prometheus Operator.
+# Both need the Prometheus Operator. The ServiceMonitor scrapes with the token that a hook creates once, in the Secret NAME-metrics.
 metrics:
   serviceMonitor:
     enabled: false

@@ -16,6 +16,7 @@ def run(release: Release) -> None:
     assert sorted(release.node_of(pod)["metadata"]["labels"][ZONE_LABEL] for pod in release.nodes()) == ZONES
     check_memory_budget(release)
     check_http(release)
+    check_network_policy(release)
 
     load = Load(release.bootstrap)
     load.wait_for_full_isr()
@@ -34,6 +35,22 @@ def check_memory_budget(release: Release) -> None:
     metrics = Browser().get(f"http://ottla-0.ottla-nodes.{release.domain}:9644/metrics")
     (budget,) = re.findall(r"^ottla_memory_budget_bytes (\S+)", metrics, re.MULTILINE)
     assert float(budget) == limit / 4, budget
+
+
+def check_network_policy(release: Release) -> None:
+    """Checks which upgrades have the policy. Nothing here enforces it."""
+
+    def has_policy(*settings: str) -> bool:
+        release.upgrade(*settings)
+        return "ottla" in release.kubectl("get", "networkpolicies", "--output=name")
+
+    pods = release.uids()
+    assert has_policy()
+    # A release of a chart without the policy lacks this annotation.
+    release.kubectl("annotate", "configmap/ottla", "ottla.io/limits-ingress-")
+    assert not has_policy()
+    assert has_policy("networkPolicy.enabled=true")
+    assert release.uids() == pods
 
 
 def check_http(release: Release) -> None:

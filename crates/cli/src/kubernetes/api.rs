@@ -7,9 +7,11 @@ use std::time::Duration;
 use client::{ClientOptions, Properties};
 use config::Secret;
 use config::listeners::host_and_port;
-use serde_json::Value;
+use serde_json::{Value, json};
 use transport::tls::ClientTls;
 use transport::web::{WebAddress, WebCall, WebRequest, WebResponse};
+
+use super::waiter::runtime;
 
 const ACCOUNT_DIR: &str = "/var/run/secrets/kubernetes.io/serviceaccount";
 const TIMEOUT: Duration = Duration::from_secs(10);
@@ -52,7 +54,7 @@ impl Api {
     }
 
     /// Adds an object to the collection at `path`. Returns false if one with its name exists.
-    pub(super) async fn create(&self, path: &str, object: &Value) -> Result<bool, String> {
+    async fn create(&self, path: &str, object: &Value) -> Result<bool, String> {
         let response = self.send("POST", path, Some((JSON, &object.to_string()))).await?;
         if response.code() == "409" { Ok(false) } else { parse(path, &response).map(|_| true) }
     }
@@ -76,6 +78,25 @@ impl Api {
         let response = self.server.below(path).call(self.tls.as_ref(), &request, call).await;
         response.map_err(|error| format!("failed to reach the Kubernetes API server: {error}"))
     }
+}
+
+/// Creates a Secret unless it exists. This relies on the API server to refuse a second one, and so needs no permission
+/// to read or change Secrets.
+pub(super) fn create_secret(namespace: &str, name: &str, kind: &str, data: &Value) -> Result<(), String> {
+    let secret = json!({
+        "apiVersion": "v1",
+        "kind": "Secret",
+        "type": kind,
+        "metadata": { "name": name, "labels": { "app.kubernetes.io/name": "ottla" } },
+        "stringData": data,
+    });
+    let path = format!("/api/v1/namespaces/{namespace}/secrets");
+    if runtime()?.block_on(Api::in_pod()?.create(&path, &secret))? {
+        tracing::info!("created Secret {name}");
+    } else {
+        tracing::info!("Secret {name} already exists");
+    }
+    Ok(())
 }
 
 fn parse(path: &str, response: &WebResponse) -> Result<Value, String> {

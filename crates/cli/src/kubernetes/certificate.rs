@@ -6,8 +6,7 @@ use clap::Args;
 use node::clock;
 use serde_json::{Value, json};
 
-use super::api::Api;
-use super::waiter::runtime;
+use super::api::create_secret;
 use crate::tls::certificate::CertificateAuthority;
 
 const DAY_S: i64 = 24 * 60 * 60;
@@ -28,40 +27,26 @@ pub(crate) struct CertificateArgs {
     domain: String,
 }
 
-/// Relies on the API server to refuse a second Secret, and so needs no permission to read or change Secrets.
 pub(super) fn run(args: &CertificateArgs) -> Result<(), String> {
-    let (api, name) = (Api::in_pod()?, &args.secret);
-    let secret = new_secret(args, clock::now().0 / 1000)
+    let data = secret_data(args, clock::now().0 / 1000)
         .map_err(|error| format!("failed to generate a certificate: {error}"))?;
-    let path = format!("/api/v1/namespaces/{}/secrets", args.namespace);
-    if runtime()?.block_on(api.create(&path, &secret))? {
-        tracing::info!("created Secret {name}");
-    } else {
-        tracing::info!("Secret {name} already exists");
-    }
-    Ok(())
+    create_secret(&args.namespace, &args.secret, "kubernetes.io/tls", &data)
 }
 
 /// The CA's key is discarded, so no other certificate is ever trusted.
-fn new_secret(args: &CertificateArgs, now_s: i64) -> Result<Value, rcgen::Error> {
+fn secret_data(args: &CertificateArgs, now_s: i64) -> Result<Value, rcgen::Error> {
     // Backdate by a day, because other machines' clocks may be behind.
     let authority = CertificateAuthority::new("ottla-node-ca", now_s - DAY_S..now_s + VALID_S)?;
     let (key, certificate) = authority.issue_apart(COMMON_NAME, &[format!("*.{}", args.domain)])?;
-    Ok(json!({
-        "apiVersion": "v1",
-        "kind": "Secret",
-        "type": "kubernetes.io/tls",
-        "metadata": { "name": args.secret, "labels": { "app.kubernetes.io/name": "ottla" } },
-        "stringData": { "tls.key": key, "tls.crt": certificate, "ca.crt": authority.certificate() },
-    }))
+    Ok(json!({ "tls.key": key, "tls.crt": certificate, "ca.crt": authority.certificate() }))
 }
 
 #[test]
 fn the_certificate_covers_every_pod_and_only_tls_key_has_the_key() {
     let args = CertificateArgs { namespace: "n".into(), secret: "s".into(), domain: "nodes.n.svc".into() };
-    let secret = new_secret(&args, 1_800_000_000).unwrap();
+    let secret = secret_data(&args, 1_800_000_000).unwrap();
     let only_block = |key: &str| {
-        let mut blocks = security::PemBlock::all(secret["stringData"][key].as_str().unwrap()).unwrap();
+        let mut blocks = security::PemBlock::all(secret[key].as_str().unwrap()).unwrap();
         assert_eq!(blocks.len(), 1, "{key}");
         blocks.remove(0)
     };

@@ -35,6 +35,9 @@ controller.quorum.auto.join.enable=true
 config.providers=env
 config.providers.env.class=org.apache.kafka.common.config.provider.EnvVarConfigProvider
 ottla.metrics.listener=:9644
+{{- if and (include "ottla.metricsSecret" $root) (kindIs "invalid" (index $config "ottla.metrics.access")) }}
+ottla.metrics.access=principal
+{{- end }}
 {{- if $values.tls.interNode.enabled }}
 {{- range ternary (list "controller" "replication") (list "controller") $isBroker }}
 listener.name.{{ . }}.ssl.keystore.location=/etc/tls/inter-node
@@ -82,8 +85,9 @@ ottla.console.trusted.proxies={{ join "," $values.console.trustedProxies }}
 {{- else }}
 ottla.console.listener=none
 {{- end }}
+{{- $_ := unset $config "ottla.registry.listener" }}
 {{- if and $isBroker $values.registry.enabled }}
-ottla.registry.listener=:8081
+ottla.registry.listener={{ include "ottla.registryAddress" $root }}
 ottla.registry.security.listener.name=INTERNAL
 {{- else }}
 ottla.registry.listener=none
@@ -109,6 +113,42 @@ ottla.remote.storage={{ include "ottla.propertyValue" . }}
 controller.quorum.bootstrap.servers: {{ include "ottla.hosts" $controllers | quote }}
 default.replication.factor: {{ min $brokers 3 | quote }}
 min.insync.replicas: {{ ternary 2 1 (ge $brokers 3) | quote }}
+{{- end }}
+
+{{/* With SCRAM but no TLS, the registry would take passwords in clear. It then stays on loopback, unless `config` gives it an address. */}}
+{{- define "ottla.registryAddress" -}}
+{{- $isClear := eq (include "ottla.protocol" .Values.listeners.internal) "SASL_PLAINTEXT" -}}
+{{ index .Values.config "ottla.registry.listener" | default (ternary "localhost:8081" ":8081" $isClear) }}
+{{- end }}
+
+{{/* Not empty if other pods can reach the registry. */}}
+{{- define "ottla.publishesRegistry" -}}
+{{ if and .Values.registry.enabled (ne (include "ottla.registryAddress" .) "localhost:8081") }}true{{ end }}
+{{- end }}
+
+{{/* The Secret with the token for scrapes. Empty if the values give the metrics other credentials. */}}
+{{- define "ottla.metricsSecret" -}}
+{{- $envKeys := include "ottla.envKeys" . | splitList " " -}}
+{{- $hasOwn := false -}}
+{{- range $key := list "ottla.metrics.bearer.token" "ottla.metrics.username" -}}
+  {{- $hasOwn = or $hasOwn (has $key $envKeys) (not (empty (index $.Values.config $key))) -}}
+{{- end -}}
+{{ if not $hasOwn }}{{ include "ottla.name" . }}-metrics{{ end }}
+{{- end }}
+
+{{/*
+Whether unsecured ports are closed to other namespaces. A release that was installed without this may have clients there, so an
+upgrade does not turn it on unasked. The ConfigMap records the choice.
+*/}}
+{{- define "ottla.limitsIngress" -}}
+{{- $enabled := (default dict .Values.networkPolicy).enabled -}}
+{{- if kindIs "bool" $enabled -}}
+{{ $enabled }}
+{{- else if and .Release.IsUpgrade (lookup "v1" "ConfigMap" .Release.Namespace (include "ottla.name" .)) -}}
+{{ lookup "v1" "ConfigMap" .Release.Namespace (include "ottla.name" .) | dig "metadata" "annotations" "ottla.io/limits-ingress" "false" }}
+{{- else -}}
+true
+{{- end -}}
 {{- end }}
 
 {{/* The keys that extraEnv sets, each followed by a space. */}}

@@ -2,6 +2,8 @@ apiVersion: v1
 kind: ConfigMap
 metadata:
   {{- include "ottla.metadata" (list . "") | nindent 2 }}
+  annotations:
+    ottla.io/limits-ingress: {{ include "ottla.limitsIngress" . | quote }}
 data:
   {{- /* Only pods of a chart version without the annotation ottla.io/config mount these, until they are replaced. */}}
   {{- range (include "ottla.sets" . | fromYaml).sets }}

@@ -2,6 +2,7 @@
 {{- $namespace := print "--namespace=" .Release.Namespace }}
 {{- $sets := (include "ottla.sets" . | fromYaml).sets }}
 {{- $createsSecret := and .Values.tls.interNode.enabled (not .Values.tls.interNode.secretName) }}
+{{- $metricsSecret := include "ottla.metricsSecret" . }}
 {{- $account := print $name "-hook" }}
 
 {{- /* This account exists only while the hooks run. */}}
@@ -29,7 +30,7 @@ rules:
       {{- range $sets }}
       - {{ $name }}{{ .suffix }}
       {{- end }}
-  {{- if $createsSecret }}
+  {{- if or $createsSecret $metricsSecret }}
   - {apiGroups: [""], resources: [secrets], verbs: [create]}
   {{- end }}
 ---
@@ -76,6 +77,12 @@ subjects:
 ---
 {{ include "ottla.job" (dict "root" . "suffix" "-create-certificate" "hook" "pre-install,pre-upgrade,pre-rollback"
   "weight" 4 "account" $account "token" true "args" $args "deadline" 600) }}
+{{- end }}
+
+{{- with $metricsSecret }}
+---
+{{ include "ottla.job" (dict "root" $ "suffix" "-create-token" "hook" "pre-install,pre-upgrade,pre-rollback"
+  "weight" 5 "account" $account "token" true "args" (list "kubernetes" "create-token" $namespace (print "--secret=" .)) "deadline" 600) }}
 {{- end }}
 
 {{- with .Values.users }}

@@ -14,6 +14,10 @@ spec:
   endpoints:
     - port: metrics
       interval: {{ .interval }}
+      {{- with include "ottla.metricsSecret" $ }}
+      authorization:
+        credentials: {name: {{ . }}, key: token}
+      {{- end }}
       {{- /* The labels that the alert rules and the dashboard select by. A pod's name is stable, unlike its address. */}}
       relabelings:
         - {action: replace, targetLabel: job, replacement: kafka}

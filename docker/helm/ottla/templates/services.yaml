@@ -32,7 +32,7 @@ spec:
   {{- end }}
   ports:
     - {name: tcp-internal, port: 9092, targetPort: internal}
-    {{- if .Values.registry.enabled }}
+    {{- if include "ottla.publishesRegistry" . }}
     - {name: registry, port: 8081, targetPort: registry}
     {{- end }}
     {{- if $hasConsole }}

@@ -99,6 +99,10 @@ spec:
               valueFrom: {configMapKeyRef: {name: {{ $name }}-size, key: {{ $key }}}}
             {{- end }}
             {{- end }}
+            {{- with include "ottla.metricsSecret" $ }}
+            - name: KAFKA_OTTLA_METRICS_BEARER_TOKEN
+              valueFrom: {secretKeyRef: {name: {{ . }}, key: token}}
+            {{- end }}
             {{- with $.Values.extraEnv }}{{ toYaml . | nindent 12 }}{{ end }}
           {{- if and $isBroker $.Values.tieredStorage.secretName }}
           envFrom:

@@ -96,7 +96,12 @@
     {{- end }}
   {{- end }}
 {{- end }}
-{{- range $key, $value := $values.config }}
+{{- with index $values.config "ottla.registry.listener" }}
+  {{- if not (and $values.registry.enabled (has . (list ":8081" "0.0.0.0:8081" "localhost:8081"))) }}
+    {{- fail "config can set ottla.registry.listener only to :8081 or localhost:8081, and only with registry.enabled" }}
+  {{- end }}
+{{- end }}
+{{- range $key, $value := omit $values.config "ottla.registry.listener" }}
   {{- with get $managed $key }}
     {{- fail (printf "config must not set %s, which the chart manages: see %s in its values" $key .) }}
   {{- end }}
