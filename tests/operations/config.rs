@@ -215,14 +215,14 @@ fn all_config_errors_are_reported_with_location_and_fix_and_exit_2() {
 
 #[test]
 fn unknown_key_in_a_kafka_config_fails_only_the_check() {
-    let (_dir, path) = file("server.properties", "log.retentoin.ms=5\n");
+    let (_dir, path) = file("server.properties", "num.partitoins=5\n");
     let output = ottla(&["config", "check", "--config", &path], &[]);
     assert_eq!(output.status.code(), Some(2));
     let error_text = format!(
-        "error: {path}:1: log.retentoin.ms is not a Kafka configuration key; did you mean log.retention.ms?\n"
+        "error: {path}:1: num.partitoins is not a Kafka configuration key; did you mean num.partitions?\n"
     );
     assert_eq!(stderr(&output), error_text);
-    assert_eq!(explained("log.retention.ms", &["--config", &path], &[]), " (default)".trim());
+    assert_eq!(explained("num.partitions", &["--config", &path], &[]), "1 (default)");
 }
 
 #[test]

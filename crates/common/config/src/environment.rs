@@ -7,9 +7,10 @@
 //! The images copy each value into a properties file, so in a container a backslash continues a line or starts an escape.
 
 use super::error::Problem;
+use super::guarded_keys::is_guarded;
 use super::origin::{Origin, Setting};
 use super::security_keys::is_security_key;
-use super::{keys, near_miss, nearest, properties};
+use super::{keys, nearest, properties};
 
 const PREFIX: &str = "KAFKA_";
 /// The prefix of Bitnami's image, after [`PREFIX`].
@@ -88,7 +89,7 @@ fn check_case(variable: &str, read: &mut Read) {
     let upper = variable.to_uppercase();
     let Some(key) = key_of(&upper).filter(|key| keys::broker_key(key).is_some()) else { return };
     let text = format!("{variable} is ignored: write {upper} for {key}");
-    if is_security_key(&key) || near_miss::is_guarded(&key) {
+    if is_security_key(&key) || is_guarded(&key) {
         read.problems.push(Problem::general(text));
     } else {
         read.warnings.push(text);

@@ -15,6 +15,7 @@ mod environment;
 mod error;
 mod exposure;
 mod file;
+mod guarded_keys;
 mod http_endpoint;
 mod ignored_security;
 mod image;

@@ -1,39 +1,10 @@
-//! Refuses a near miss of a key that decides how long records are kept, on how many disks, or where. With a mere warning, the node
-//! would run with the default, and its operator would find out when the records are gone.
+//! Refuses a near miss of a key for retention, replication or durability. With a mere warning, the node would run with the default,
+//! and its operator would find out when the records are gone.
 
 use super::error::Problem;
+use super::guarded_keys::{GUARDED, is_guarded};
 use super::origin::Origin;
 use super::{Config, environment, keys, nearest};
-
-/// The keys for retention, replication and durability.
-const GUARDED: &[&str] = &[
-    keys::LOG_RETENTION_MS.name(),
-    keys::LOG_RETENTION_MINUTES.name(),
-    keys::LOG_RETENTION_HOURS.name(),
-    keys::LOG_RETENTION_BYTES.name(),
-    keys::LOG_LOCAL_RETENTION_MS.name(),
-    keys::LOG_LOCAL_RETENTION_BYTES.name(),
-    keys::LOG_CLEANUP_POLICY.name(),
-    keys::LOG_CLEANER_DELETE_RETENTION_MS.name(),
-    keys::LOG_CLEANER_MIN_COMPACTION_LAG_MS.name(),
-    keys::LOG_CLEANER_MAX_COMPACTION_LAG_MS.name(),
-    keys::OFFSETS_RETENTION_MINUTES.name(),
-    keys::DELETE_TOPIC_ENABLE.name(),
-    keys::DEFAULT_REPLICATION_FACTOR.name(),
-    keys::MIN_INSYNC_REPLICAS.name(),
-    keys::UNCLEAN_LEADER_ELECTION_ENABLE.name(),
-    keys::BROKER_RACK.name(),
-    keys::OFFSETS_TOPIC_REPLICATION_FACTOR.name(),
-    keys::TRANSACTION_STATE_LOG_REPLICATION_FACTOR.name(),
-    keys::TRANSACTION_STATE_LOG_MIN_ISR.name(),
-    keys::SHARE_COORDINATOR_STATE_TOPIC_REPLICATION_FACTOR.name(),
-    keys::SHARE_COORDINATOR_STATE_TOPIC_MIN_ISR.name(),
-    keys::LOG_FLUSH_INTERVAL_MESSAGES.name(),
-    keys::LOG_FLUSH_INTERVAL_MS.name(),
-    keys::LOG_DIRS.name(),
-    keys::METADATA_LOG_DIR.name(),
-    keys::OTTLA_FLUSH_JOURNAL_DIR.name(),
-];
 
 /// Last words that someone may write in place of a key's own unit, in the singular.
 const UNITS: &[&str] = &[
@@ -60,11 +31,6 @@ const UNITS: &[&str] = &[
 /// Characters of a key for each edit that still counts as a typo, and the most edits.
 const CHARACTERS_PER_EDIT: usize = 7;
 const EDITS_MAX: usize = 2;
-
-/// Returns whether `key` is one for retention, replication or durability.
-pub(super) fn is_guarded(key: &str) -> bool {
-    GUARDED.contains(&key)
-}
 
 /// Returns a problem for each undeclared setting that was meant for a guarded key.
 pub(super) fn check(config: &Config, is_container: bool) -> Vec<Problem> {
