@@ -8,7 +8,7 @@ here=$(dirname "${BASH_SOURCE[0]}")
 source "$here/binary.sh"
 sysroot=$(sysroot_of "$program")
 mkdir -p "$root"/{usr/{bin,local/bin,libexec/entrypoint},etc/kafka/{docker,secrets},opt/{kafka/bin,bitnami/kafka}} \
-  "$root"/{mnt/shared/config,var/lib/kafka/{data,tables},bitnami/kafka/{config,data},tmp/{kafka-logs,kraft-combined-logs}}
+  "$root"/{mnt/shared/config,var/lib/kafka/{data,kafka-logs,tables},bitnami/kafka/{config,data},tmp/{kafka-logs,kraft-combined-logs}}
 # A new volume takes the owner and the mode of the image's directory at its mount point.
 chmod -R g=u "$root"/{etc/kafka,var/lib/kafka,bitnami,tmp}
 chmod 1777 "$root/tmp"

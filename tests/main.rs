@@ -27,6 +27,7 @@ mod coordinators {
 mod operations {
     mod config;
     mod config_rules;
+    mod deployments;
     mod ephemeral;
     mod idle;
     mod image_variables;
@@ -51,6 +52,7 @@ mod security {
     mod acls;
     mod audited_changes;
     mod authentication;
+    mod file_modes;
     mod forwarding;
     mod teams;
 }

@@ -55,7 +55,7 @@ console_is_whole() {
 
 echo "one container, as apache/kafka is started"
 docker run -d --name single -p "127.0.0.1:$single:$single" -p "127.0.0.1:$OTTLA_REGISTRY_PORT_1:8081" -p "127.0.0.1:$OTTLA_CONSOLE_PORT_1:9645" \
-  -e KAFKA_LISTENERS="PLAINTEXT://0.0.0.0:$single" "$OTTLA_IMAGE" > /dev/null
+  -e KAFKA_ADVERTISED_LISTENERS="PLAINTEXT://localhost:$single" "$OTTLA_IMAGE" > /dev/null
 until_so "Kafka Server started" sh -c 'docker logs single 2>&1 | grep -q "Kafka Server started"'
 until_so "the single broker is healthy" sh -c '[ "$(docker inspect -f "{{.State.Health.Status}}" single)" = healthy ]'
 produce "localhost:$single" hello 1 5
@@ -73,6 +73,8 @@ docker rm -f single > /dev/null
 
 echo "commands and mounts"
 expect "the image prints its version" "$("$program" --version)" "$(docker run --rm --network none "$OTTLA_IMAGE" --version)"
+explained=$(docker run --rm --network none -e 'KAFKA_BROKER_RACK=zone\-a' "$OTTLA_IMAGE" ottla config explain broker.rack)
+[[ $explained == *zone-a* ]] || { echo "a command reads escapes unlike the entry point: $explained" >&2; exit 1; }
 # fails CODE PATTERN ARGUMENTS…: checks the exit code and the output of `docker run`.
 fails() {
   local output code=0
@@ -83,11 +85,23 @@ fails 127 'the image with a shell' "$OTTLA_IMAGE" sh -c true
 fails 1 '/var/lib/kafka/data belongs to user 0.*chown -R 1000' -v "$work/of-root:/var/lib/kafka/data" "$OTTLA_IMAGE"
 fails 1 '/bitnami belongs to user 0.*chown -R 1000' -v "$work/of-root:/bitnami" -e CLUSTER_ID=mine "$OTTLA_IMAGE"
 
+echo "a volume at each image's path outlives the anonymous one, and the host name is advertised"
+for point in /tmp/kafka-logs /tmp/kraft-combined-logs /var/lib/kafka; do
+  for command in "topic create kept" "topic describe kept"; do
+    docker run -d --name single --hostname broker -v "at${point//\//-}:$point" -e KAFKA_LISTENERS=PLAINTEXT://:9092 "$OTTLA_IMAGE" > /dev/null
+    until_so "the broker is healthy" docker exec single ottla health
+    # shellcheck disable=SC2086
+    docker exec single ottla $command > /dev/null
+    [[ $(docker exec single ottla broker list) == *broker*9092* ]] || { echo "the container does not advertise its host name" >&2; exit 1; }
+    docker rm -fv single > /dev/null
+  done
+done
+
 touch "$work/topics.sh"
 echo "one container, as bitnami/kafka is started"
 bitnami() {
   docker run -d --name single -p "127.0.0.1:$single:$single" -v bitnami:/bitnami -e KAFKA_CFG_NODE_ID=0 \
-    -v "$work/topics.sh:/docker-entrypoint-initdb.d/topics.sh" \
+    -v "$work/topics.sh:/docker-entrypoint-initdb.d/topics.sh" -e KAFKA_CFG_ADVERTISED_LISTENERS="PLAINTEXT://localhost:$single" \
     -e KAFKA_CFG_PROCESS_ROLES=controller,broker -e KAFKA_CFG_LISTENERS="PLAINTEXT://:$single,CONTROLLER://:9093" \
     -e KAFKA_CFG_LISTENER_SECURITY_PROTOCOL_MAP=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT \
     -e KAFKA_CFG_CONTROLLER_QUORUM_VOTERS=0@localhost:9093 -e KAFKA_CFG_CONTROLLER_LISTENER_NAMES=CONTROLLER "$OTTLA_IMAGE" > /dev/null
@@ -224,7 +238,7 @@ echo "three brokers with TLS, logins and ACLs by docker/compose-secure.yaml"
 file=docker/compose-secure.yaml
 ! ADMIN_PASSWORD='' NODE_PASSWORD='' compose config > /dev/null 2>&1 || { echo "$file has default passwords" >&2; exit 1; }
 ! grep -E '^ +(ports: .|- ")' docker/*.yaml | grep -vF -- '- "127.0.0.1:' || { echo "a port is published beyond loopback" >&2; exit 1; }
-export ADMIN_PASSWORD=admin-secret NODE_PASSWORD=node-secret
+export ADMIN_PASSWORD=admin-secret NODE_PASSWORD=node-secret KAFKA_OTTLA_METRICS_BEARER_TOKEN=metrics-secret
 compose up -d --no-build > /dev/null 2>&1
 for n in 1 2 3; do healthy "broker-$n"; done
 docker cp ottla-test_broker-1_1:/etc/kafka/secrets/ca.pem "$work/ca.pem"
@@ -237,6 +251,11 @@ expect "who logs in reads what was written" "$(seq 50 | paste -sd ' ')" "$(numbe
 expect "the registry needs a password" 401 "$(subjects https "$OTTLA_REGISTRY_PORT_1" --cacert "$work/ca.pem")"
 expect "the registry needs TLS" 403 "$(subjects http "$OTTLA_REGISTRY_PORT_1" --user admin:admin-secret)"
 expect "the registry knows the users" 200 "$(subjects https "$OTTLA_REGISTRY_PORT_1" --cacert "$work/ca.pem" --user admin:admin-secret)"
+named_topics() {
+  curl --silent --fail --noproxy '*' --cacert "$work/ca.pem" "$@" "https://localhost:$OTTLA_METRICS_PORT_1/metrics" | grep -oE 'topic="secret"|^ottla_scrape_names_withheld .' | uniq | paste -sd ' '
+}
+expect "the metrics name no topic to strangers" 'ottla_scrape_names_withheld 1' "$(named_topics)"
+expect "the metrics know the token" 'topic="secret" ottla_scrape_names_withheld 0' "$(named_topics --oauth2-bearer metrics-secret)"
 browser=(--cacert "$work/ca.pem" --cookie "$work/cookies" --cookie-jar "$work/cookies")
 expect "the console needs a login" '{"error":"log in first"}' "$(console https "$OTTLA_CONSOLE_PORT_1" topics "${browser[@]}")"
 expect "the console knows the users" '{}' "$(console https "$OTTLA_CONSOLE_PORT_1" login "${browser[@]}" -d '{"user":"admin","password":"admin-secret"}')"

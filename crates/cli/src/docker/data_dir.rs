@@ -107,7 +107,9 @@ impl DataDirs {
 /// Counts a directory that is closed to the container's user, which is how the data of another image's user looks.
 fn may_hold_cluster(dir: &Path) -> bool {
     [META_PROPERTIES, "__cluster_metadata-0"].into_iter().any(|name| {
-        dir.join(name).try_exists().unwrap_or_else(|error| error.kind() == ErrorKind::PermissionDenied)
+        dir.join(name)
+            .try_exists()
+            .unwrap_or_else(|error| error.kind() == ErrorKind::PermissionDenied && dir.is_dir())
     })
 }
 
