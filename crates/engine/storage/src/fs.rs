@@ -118,8 +118,10 @@ pub trait Fs: Send + Sync + Debug {
     /// # Errors
     /// The OS error. An existing directory is not an error.
     fn create_dir_all(&self, path: &Path) -> io::Result<()>;
-    /// Removes other users' access to an existing log directory, as far as this user may; see [`access`].
-    fn restrict_log_dir(&self, _path: &Path) {}
+    /// Returns whether paths name files of the operating system, whose modes [`access`] can change.
+    fn has_modes(&self) -> bool {
+        false
+    }
     /// # Errors
     /// The OS error. An open file stays readable after it is removed.
     fn remove_file(&self, path: &Path) -> io::Result<()>;

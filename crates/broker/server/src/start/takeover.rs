@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use config::{CONTROLLER, Config};
 use controller::Adopted;
-use storage::fs::Fs;
+use storage::fs::{Fs, access};
 
 use super::obstacles::{former_kafka_node, inspect};
 
@@ -36,7 +36,8 @@ fn take_over_metadata(config: &Config, fs: &Arc<dyn Fs>, dir: &Path) -> Result<(
     if !config.has_role(CONTROLLER) {
         let kept = node.archive_observed_log(&**fs, dir).map_err(|error| error.to_string())?;
         if let Some(kept) = kept {
-            fs.restrict_log_dir(dir);
+            // Nothing else restricts a separate metadata.log.dir. The archive may belong to Kafka's user.
+            drop(access::restrict(&kept));
             tracing::info!(kept = %kept.display(), "archived Apache Kafka's copy of the metadata log; remove it once you no longer need to roll back");
         }
         return Ok(());

@@ -12,9 +12,6 @@ use std::path::Path;
 
 use platform::process::{group_id, user_id};
 
-use crate::checkpoint::RECOVERY_POINT_CHECKPOINT;
-use crate::log_manager::parse_dir_name;
-
 const GROUP: u32 = 0o070;
 const OTHERS: u32 = 0o007;
 /// Marks a directory that is meant for all users, such as `/tmp`.
@@ -29,7 +26,7 @@ pub fn is_arbitrary_user() -> bool {
 }
 
 /// Returns whether this entry of a log directory is the metadata log, an archived one, or the cluster's first records.
-fn is_metadata(name: &[u8]) -> bool {
+pub(crate) fn is_metadata(name: &[u8]) -> bool {
     let suffix = name.strip_prefix(b"__cluster_metadata-0");
     suffix.is_some_and(|suffix| matches!(suffix, [] | [b'.', ..])) || name == b"bootstrap.checkpoint"
 }
@@ -119,7 +116,7 @@ pub fn restrict_root(dir: &Path, is_data: impl Fn(&str) -> bool) -> io::Result<V
 pub fn restrict_entries(dir: &Path, names: &[String]) {
     // Whoever can write to `dir` could point a link at any file of ours.
     let paths = names.iter().map(|name| dir.join(name)).filter(|path| !path.is_symlink());
-    let is_open = |path: &Path| fs::metadata(path).is_ok_and(|it| it.mode() & OTHERS != 0);
+    let is_open = |path: &Path| path.exists() && !is_closed(path);
     let mut failures =
         paths.filter_map(|path| Some((restrict(&path).err().filter(|_| is_open(&path))?, path)));
     if let Some((error, path)) = failures.next() {
@@ -130,111 +127,11 @@ pub fn restrict_entries(dir: &Path, names: &[String]) {
     }
 }
 
-/// Restricts a log directory that Apache Kafka, an earlier release or an operator has left open.
-pub(super) fn restrict_log_dir(dir: &Path) -> io::Result<()> {
-    let mut entries = restrict_root(dir, is_of_log_dir)?;
-    let mut metadata = names(dir)?;
-    metadata.retain(|name| is_metadata(name.as_bytes()));
-    restrict_entries(dir, &metadata);
-    // Every program that uses the directory replaces this checkpoint, and we restrict it last. So its mode tells whether
-    // the partitions have been restricted, and a normal start does not visit them.
-    if !fs::metadata(dir.join(RECOVERY_POINT_CHECKPOINT)).is_ok_and(|it| it.mode() & OTHERS == 0) {
-        entries.sort_by_key(|name| name == RECOVERY_POINT_CHECKPOINT);
-        restrict_entries(dir, &entries);
-    }
-    Ok(())
-}
-
-/// Returns whether this entry of a log directory has records, secrets or the names of topics.
-fn is_of_log_dir(name: &str) -> bool {
-    parse_dir_name(name).is_some()
-        || is_metadata(name.as_bytes())
-        || name == "tables"
-        || ["-delete", "-stray", "-future", "-checkpoint"].iter().any(|suffix| name.ends_with(suffix))
-        || [".flush-journal", ".log-state", ".scrub", ".unverified"]
-            .iter()
-            .any(|prefix| name.starts_with(prefix))
+/// Returns whether `path` exists, and gives other users no access.
+pub(crate) fn is_closed(path: &Path) -> bool {
+    fs::metadata(path).is_ok_and(|it| it.mode() & OTHERS == 0)
 }
 
 fn names(dir: &Path) -> io::Result<Vec<String>> {
     fs::read_dir(dir)?.map(|entry| Ok(entry?.file_name().to_string_lossy().into_owned())).collect()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::fs::{Fs as _, Open, RealFs};
-
-    fn mode(path: &Path) -> u32 {
-        fs::metadata(path).unwrap().mode() & 0o7777
-    }
-
-    fn set_mode(path: &Path, mode: u32) {
-        fs::set_permissions(path, Permissions::from_mode(mode)).unwrap();
-    }
-
-    /// Returns a directory with this mode, whose entries are open to all. The names of subdirectories end in a slash.
-    fn open_dir(mode: u32, names: &[&str]) -> tempfile::TempDir {
-        let dir = tempfile::tempdir().unwrap();
-        for name in names {
-            let path = dir.path().join(name);
-            if name.ends_with('/') { fs::create_dir(&path) } else { fs::write(&path, "") }.unwrap();
-            set_mode(&path, 0o755);
-        }
-        set_mode(dir.path(), mode);
-        dir
-    }
-
-    #[test]
-    fn new_data_is_closed_to_others_and_new_metadata_to_the_group_too() {
-        let root = tempfile::tempdir().unwrap();
-        let fs = RealFs::default();
-        for (name, forbidden) in [
-            ("t-0", OTHERS),
-            ("__cluster_metadata-0", GROUP | OTHERS),
-            ("__cluster_metadata-0.ottla-stray", GROUP | OTHERS),
-        ] {
-            let dir = root.path().join("log").join(name);
-            fs.create_dir_all(&dir).unwrap();
-            fs.open(&dir.join("file"), Open::CreateNew).unwrap();
-            assert_eq!((mode(&dir) | mode(&dir.join("file"))) & forbidden, 0, "{name}");
-        }
-        assert_eq!(file_mode(Path::new("/log/__cluster_metadata-0x-0/file")), 0o660);
-    }
-
-    #[test]
-    fn closing_a_log_directory_keeps_the_group_and_does_not_visit_its_partitions() {
-        let names = [
-            "t-0/",
-            "lost+found/",
-            "__cluster_metadata-0/",
-            "__cluster_metadata-0.kafka-stray/",
-            "bootstrap.checkpoint",
-        ];
-        let dir = open_dir(0o2775, &names);
-        restrict_log_dir(dir.path()).unwrap();
-        assert_eq!(mode(dir.path()), 0o2770);
-        assert_eq!(names.map(|name| mode(&dir.path().join(name))), [0o755, 0o755, 0o700, 0o700, 0o700]);
-    }
-
-    #[test]
-    fn in_a_shared_directory_only_our_entries_are_closed_and_only_once() {
-        for (root_mode, foreign) in [(0o1777, "notes"), (0o755, "postgres/")] {
-            let names = ["t-0/", "tables/", ".flush-journal.0", RECOVERY_POINT_CHECKPOINT, foreign];
-            let dir = open_dir(root_mode, &names);
-            let path = |name: &str| dir.path().join(name);
-            std::os::unix::fs::symlink(path(foreign), path("link-0")).unwrap();
-            restrict_log_dir(dir.path()).unwrap();
-            assert_eq!(mode(dir.path()), root_mode);
-            assert_eq!(names.map(|name| mode(&path(name))), [0o750, 0o750, 0o750, 0o750, 0o755]);
-
-            set_mode(&path("t-0"), 0o755);
-            restrict_log_dir(dir.path()).unwrap();
-            assert_eq!(mode(&path("t-0")), 0o755);
-            // Another program has used the directory.
-            set_mode(&path(RECOVERY_POINT_CHECKPOINT), 0o644);
-            restrict_log_dir(dir.path()).unwrap();
-            assert_eq!(mode(&path("t-0")), 0o750);
-        }
-    }
 }

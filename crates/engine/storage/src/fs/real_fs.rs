@@ -172,11 +172,8 @@ impl Fs for RealFs {
         Ok(())
     }
 
-    fn restrict_log_dir(&self, path: &Path) {
-        refuse("restrict_log_dir");
-        if let Err(error) = access::restrict_log_dir(path) {
-            tracing::warn!(log_dir = %path.display(), %error, "failed to remove other users' access to a log directory");
-        }
+    fn has_modes(&self) -> bool {
+        true
     }
 
     fn remove_file(&self, path: &Path) -> io::Result<()> {

@@ -100,8 +100,8 @@ impl Fs for WatchedFs {
         self.watch(path, || self.inner.create_dir_all(path))
     }
 
-    fn restrict_log_dir(&self, path: &Path) {
-        self.run_lengthy(path, || self.inner.restrict_log_dir(path));
+    fn has_modes(&self) -> bool {
+        self.inner.has_modes()
     }
 
     fn remove_file(&self, path: &Path) -> io::Result<()> {

@@ -6,6 +6,7 @@ mod hidden_files;
 mod last_writer;
 mod lock;
 mod meta_copy;
+mod modes;
 mod opening;
 mod provenance;
 mod room;
@@ -108,7 +109,7 @@ impl LogDir {
 
     fn load(&mut self, fs: &Arc<dyn Fs>, journal_dir: Option<PathBuf>) -> io::Result<()> {
         let path = &self.path;
-        fs.restrict_log_dir(path);
+        modes::restrict(&**fs, path);
         self.provenance = Provenance::detect(&**fs, path)?;
         self.room = Room::of(fs, path)?;
         // Before the marker is consumed, so that a refusal changes nothing.
