@@ -10,7 +10,7 @@ mod tests;
 
 use super::error::Problem;
 use super::origin::Origin;
-use super::{Config, environment, keys, nearest};
+use super::{BROKER, Config, environment, keys, nearest};
 use intent::{Intent, LISTENER_PREFIX, MECHANISMS, Scope, listener_names};
 
 /// Prefixes of add-ons with their own client settings. They do not protect the broker's listeners.
@@ -53,6 +53,10 @@ pub(super) fn check(config: &mut Config, is_container: bool) -> Vec<Problem> {
         // Outside a container, the environment may hold the settings of an application.
         let is_ours = is_container || !matches!(origin, Origin::Environment(_));
         if !is_ours && intent.scope == Scope::Node && intent.corrected.is_none() {
+            continue;
+        }
+        // A dedicated controller may share its settings with brokers, whose listeners it does not know.
+        if intent.scope == Scope::UnknownListener && !config.has_role(BROKER) {
             continue;
         }
         let (what, remedy) = describe(name, origin, &intent);

@@ -9,7 +9,7 @@ use crate::authorizer::{ALLOW_EVERYONE, SUPER_USERS};
 use crate::listeners::parse_protocol_map;
 use crate::login_module::login_module;
 use crate::value::parse_list;
-use crate::{BROKER, ClientAuth, Config, Listener, ListenerConfig, SecurityProtocol, TlsConfig, Value, keys};
+use crate::{ClientAuth, Config, Listener, ListenerConfig, SecurityProtocol, TlsConfig, Value, keys};
 
 /// Prefixes of the keys that grant access, hold the node's own credentials, or tune. Any other key counts as a restriction.
 const UNRESTRICTING: &[&str] = &[
@@ -78,10 +78,8 @@ fn listeners_in(config: &Config, intent: &Intent) -> Vec<Listener> {
     };
     let mut listeners = config.listeners();
     listeners.retain(|listener| match &intent.scope {
-        Scope::Node => !has_own_value(listener),
+        Scope::Node | Scope::UnknownListener => !has_own_value(listener),
         Scope::Listener(name) => listener.name.eq_ignore_ascii_case(name),
-        // A dedicated controller may share its settings with brokers, whose listeners it does not know.
-        Scope::UnknownListener => config.has_role(BROKER) && !has_own_value(listener),
     });
     listeners
 }
