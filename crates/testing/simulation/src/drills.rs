@@ -114,7 +114,9 @@ impl Drill {
 
     /// Starts the cluster with further settings.
     async fn start(&self, more: &[(&str, &str)]) {
-        self.world.nodes.iter().for_each(|node| node.settings.borrow_mut().extend(settings(more)));
+        // The scraper has no credentials, and the nodes have an authorizer.
+        let more = [&[("ottla.metrics.access", "open")], more].concat();
+        self.world.nodes.iter().for_each(|node| node.settings.borrow_mut().extend(settings(&more)));
         start_all(&self.world).await;
     }
 

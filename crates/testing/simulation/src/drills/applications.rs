@@ -104,9 +104,7 @@ pub(super) async fn refused_clients(drill: &Drill) {
     };
     let (bound, advertised) = (listeners("0.0.0.0"), listeners(&host(1)));
     let mechanism = ("sasl.enabled.mechanisms", "SCRAM-SHA-256");
-    // The drill's scraper has no credentials.
-    let access = ("ottla.metrics.access", "open");
-    drill.start(&[("listeners", &bound), ("advertised.listeners", &advertised), mechanism, access]).await;
+    drill.start(&[("listeners", &bound), ("advertised.listeners", &advertised), mechanism]).await;
     drill.create("small", &[1], &[]).await;
     drill.set(ResourceKind::Topic, "small", &[("max.message.bytes", "100")]).await;
     drill.stay_quiet(1).await;
