@@ -47,6 +47,10 @@ impl Collector for GroupCollector {
         let coordinator = node.node_id.to_string();
         service.coordinator.visit_groups(|group| {
             counts.add(&group);
+            // Kafka would have forgotten it, so it gets no series on which an alert could fire.
+            if group.is_dormant {
+                return;
+            }
             let group = survey.complete(group);
             families.set(catalog::GROUP_MEMBERS, &[&group.group_id], group.members);
             let labels = [&*group.group_id, group.group_type, group.state, &*coordinator];

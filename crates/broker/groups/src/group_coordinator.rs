@@ -316,6 +316,7 @@ fn shard_config(config: &Config) -> GroupConfig {
         max_size: count(keys::GROUP_MAX_SIZE),
         offset_metadata_bytes_max: count(keys::OFFSET_METADATA_MAX_BYTES),
         offsets_retention_ms: i64::from(config.get_int(keys::OFFSETS_RETENTION_MINUTES)) * MINUTE_MS,
+        keeps_dormant_offsets: !config.is_set(keys::OFFSETS_RETENTION_MINUTES),
         offsets_retention_check_interval_ms: config.get_long(keys::OFFSETS_RETENTION_CHECK_INTERVAL_MS),
     }
 }

@@ -44,7 +44,7 @@ impl LagCharts {
         let mut lags = Vec::new();
         groups.coordinator.visit_groups(|group| {
             // A lookup may open a log, which must not happen while the logs are being closed.
-            if !node.shutdown.is_cancelled() {
+            if !node.shutdown.is_cancelled() && !group.is_dormant {
                 // The lag in records decides which groups get a curve, and only those need the lag in time.
                 lookups.reads_timestamps = self.recorder.lock().has_room_for(&group.group_id);
                 lags.extend(lag(node, &image, &survey.complete(group), &mut lookups));

@@ -4,6 +4,7 @@
 //! between them and the protocol.
 
 mod collector;
+mod dormant;
 pub mod group_cluster;
 pub mod group_coordinator;
 mod handlers;
@@ -90,6 +91,13 @@ impl Service for Groups {
 
     fn run(self: Arc<Self>, _: &Tasks) {
         spawn_restarting("group-timers", Arc::clone(&self.coordinator.shards), Shards::run_timers);
+        if !self.node.config.is_set(config::keys::OFFSETS_RETENTION_MINUTES) {
+            self.node.spawn_until_shutdown(
+                "dormant-offsets",
+                Arc::clone(&self),
+                dormant::expire_periodically,
+            );
+        }
     }
 
     fn tick(&self, tick: Tick) -> BoxFuture<'_, ()> {

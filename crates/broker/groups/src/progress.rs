@@ -129,6 +129,9 @@ impl Progress {
         rounds.turns.advance();
         self.histories.lock().begin_round();
         groups.coordinator.visit_groups(|group| {
+            if group.is_dormant {
+                return;
+            }
             let id = Arc::clone(&group.group_id);
             let sample = sampler.sample(&survey.complete(group));
             let mut questions = self.histories.lock().questions(&sample);

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use coordinator::group::{GroupRequest, GroupSnapshot, Reclaim};
+use coordinator::group::{GroupRequest, GroupSnapshot, Reclaim, ReclaimCause};
 use futures_util::future::join_all;
 use groups::{Admission, Handover, Subscription};
 use metadata::{MetadataImage, MirrorPhase, MirrorStep, MirrorTopic, TopicImage};
@@ -159,7 +159,11 @@ pub(crate) async fn note_listing(running: &Running, image: &MetadataImage, liste
     let groups = &running.host.groups;
     for id in active {
         if groups.snapshot_of(&id).is_ok_and(|local| local.is_some_and(|group| group.members > 0)) {
-            let request = Reclaim { group_id: Some(Arc::clone(&id)), topics: Arc::clone(&topics) };
+            let request = Reclaim {
+                cause: ReclaimCause::Mirror,
+                group_id: Some(Arc::clone(&id)),
+                topics: Arc::clone(&topics),
+            };
             // The next round repeats it if it fails.
             drop(
                 groups.submit(&id, GroupRequest::Reclaim(request)).outcome(groups.commit_timeout_ms()).await,

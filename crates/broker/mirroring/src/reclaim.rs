@@ -8,7 +8,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use coordinator::group::{GroupRequest, GroupResponse, Reclaim};
+use coordinator::group::{GroupRequest, GroupResponse, Reclaim, ReclaimCause};
 use futures_util::future::try_join_all;
 use metadata::{MetadataImage, MirrorStep};
 use model::{BrokerId, Offset};
@@ -66,7 +66,8 @@ pub(crate) async fn on_this_broker(running: &Running, ends: &[LogEnd]) -> Result
             _ => return Err(format!("{}-{partition} is not being aligned", wanted.name)),
         }
     }
-    let (request, truncated) = (&Reclaim { group_id: None, topics: Arc::new(topics) }, &truncated);
+    let (request, truncated) =
+        (&Reclaim { cause: ReclaimCause::Mirror, group_id: None, topics: Arc::new(topics) }, &truncated);
     let (own, mut asked) = (shards(&image, Some(running.node().node_id)), Vec::new());
     for (index, _) in own.iter().copied() {
         asked.push(async move {

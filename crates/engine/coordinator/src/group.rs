@@ -11,6 +11,7 @@ mod committed_offset;
 mod config;
 mod consumer;
 mod count;
+mod dormant;
 mod event_log;
 mod group_shard;
 mod join;
@@ -40,8 +41,9 @@ pub use group_shard::GroupShard;
 pub use rebalances::{Departure, GroupEvent, GroupEventKind, GroupEvents, OffsetJump, Rebalances};
 pub use request::{
     ClientContext, CommitOffsets, DeleteStates, FetchOffsets, FetchedOffset, GroupRequest, GroupResponse,
-    GroupSnapshot, InitializeStates, InternalTopic, Membership, OffsetToCommit, Owner, Reclaim,
-    ShareHeartbeat, ShareStatesRequest, ShareStatesResponse, Snapshot, StateToInitialize, StreamsHeartbeat,
+    GroupSnapshot, InitializeStates, InternalTopic, LogStarts, Membership, OffsetToCommit, Owner, Reclaim,
+    ReclaimCause, ShareHeartbeat, ShareStatesRequest, ShareStatesResponse, Snapshot, StateToInitialize,
+    StreamsHeartbeat,
 };
 pub use visible_topics::VisibleTopics;
 

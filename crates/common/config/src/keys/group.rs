@@ -42,7 +42,8 @@ config_keys! {
         int().default("1048588").at_least(524288).cluster_wide().medium().no_effect();
     /// Maximum size of the metadata string in an offset commit.
     OFFSET_METADATA_MAX_BYTES = "offset.metadata.max.bytes", int().default("4096").high();
-    /// How long the committed offsets of an empty group are kept.
+    /// How long the committed offsets of an empty group are kept. Unless it is set, an offset is kept beyond
+    /// that while its log has not been deleted past it, for up to a year.
     OFFSETS_RETENTION_MINUTES = "offsets.retention.minutes",
         int().default("10080").at_least(1).high();
     /// How often to check for expired offsets.

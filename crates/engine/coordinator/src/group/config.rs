@@ -17,6 +17,8 @@ pub struct GroupConfig {
     pub offset_metadata_bytes_max: usize,
     /// `offsets.retention.minutes`, in milliseconds.
     pub offsets_retention_ms: i64,
+    /// Whether offsets outlast that time while their records remain, because nobody has set it.
+    pub keeps_dormant_offsets: bool,
     /// `offsets.retention.check.interval.ms`
     pub offsets_retention_check_interval_ms: i64,
     /// `group.consumer.max.size`
@@ -51,6 +53,7 @@ impl Default for GroupConfig {
             max_size: i32::MAX as usize,
             offset_metadata_bytes_max: 4_096,
             offsets_retention_ms: 7 * 24 * 60 * 60 * 1_000,
+            keeps_dormant_offsets: false,
             offsets_retention_check_interval_ms: 600_000,
             consumer_max_size: i32::MAX as usize,
             streams_max_size: i32::MAX as usize,

@@ -40,6 +40,7 @@ pub(super) enum Eviction {
     GroupFull,
     Administrator,
     Mirror,
+    Restore,
 }
 
 impl Reason {
@@ -74,6 +75,7 @@ impl Eviction {
             Self::SyncTimeout => "no SyncGroup within the rebalance timeout",
             Self::GroupFull => "group exceeds group.max.size",
             Self::Administrator => "removed by an administrator",
+            Self::Restore => "a restored log ends before what the group has read",
             Self::Mirror => "a mirror has truncated its topic, or the group runs in the mirror's source",
         }
     }

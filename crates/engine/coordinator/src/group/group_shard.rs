@@ -18,7 +18,7 @@ use super::modern::{Context, GroupChange, ModernGroup};
 use super::offsets::{CommittedOffset, Offsets};
 use super::rebalances::{GroupEventKind, Rebalances};
 use super::records::{self, GroupRecord};
-use super::request::{GroupRequest, GroupResponse};
+use super::request::{GroupRequest, GroupResponse, LogStarts};
 use super::share::ShareGroup;
 use super::step::Step;
 use super::streams::StreamsGroup;
@@ -425,7 +425,7 @@ impl Shard for GroupShard {
         }
         if self.offsets_expire_at.is_some_and(|at| at <= now.monotonic) {
             self.offsets_expire_at = Some(now.deadline_in(self.config.offsets_retention_check_interval_ms));
-            self.expire_offsets(now, &mut effects);
+            self.expire_offsets(now, &LogStarts::new(), &mut effects);
         }
         self.sweep_timers();
         effects

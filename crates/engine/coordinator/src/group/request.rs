@@ -8,7 +8,7 @@ mod share;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use model::{ErrorCode, LeaderEpoch, Offset, ProducerEpoch, ProducerId, Uuid};
+use model::{ErrorCode, LeaderEpoch, Offset, ProducerEpoch, ProducerId, TopicPartition, Uuid};
 use protocol::Str;
 use protocol::messages::consumer_group_describe;
 use protocol::messages::consumer_group_heartbeat::{
@@ -72,6 +72,10 @@ pub enum GroupRequest {
     /// CommitOffsets, with a code for each of the others.
     CopyOffsets(CommitOffsets),
     Reclaim(Reclaim),
+    /// Lists the partitions in which an offset is older than its retention time.
+    DormantPartitions,
+    /// Expires what is due, including the dormant offsets below these log start offsets.
+    ExpireOffsets(LogStarts),
     FetchOffsets(FetchOffsets),
     DeleteOffsets {
         group_id: Str,
@@ -163,10 +167,22 @@ pub struct CommitOffsets {
     pub partitions: Vec<OffsetToCommit>,
 }
 
-/// Takes mirror topics away from their readers: removes the members of the groups that subscribe to one, and lowers the offsets that
+/// Log start offsets, each with the id of its topic. They may be out of date, because they only grow.
+pub type LogStarts = BTreeMap<TopicPartition, (Uuid, Offset)>;
+
+/// The reason why logs may end before what groups have read.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ReclaimCause {
+    Mirror,
+    /// A log may just as well be complete, so a request for all groups removes only the members of those whose offsets it lowers.
+    Restore,
+}
+
+/// Takes topics away from their readers: removes the members of the groups that subscribe to one, and lowers the offsets that
 /// lie beyond a log's end.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Reclaim {
+    pub cause: ReclaimCause,
     /// `None` stands for all groups of the shard.
     pub group_id: Option<Arc<str>>,
     /// By name. Each has the log ends of those partitions whose offsets are to be checked.
@@ -219,6 +235,8 @@ pub enum GroupResponse {
     /// Response to DeleteGroup for a share group: delete these states, then repeat the request.
     DeleteShareStatesFirst(DeleteStates),
     TopicsDeleted,
+    DormantPartitions(BTreeSet<TopicPartition>),
+    OffsetsExpired,
     /// The share groups among those that were asked for. Their offsets are in the share coordinators, and remain to be lowered.
     Reclaimed(Vec<Arc<str>>),
     /// Names and ids. A share state has no name, and an offset that an old Kafka release stored has no id.
@@ -281,6 +299,8 @@ pub struct GroupSnapshot {
     pub own_commits: Vec<(Arc<str>, i32)>,
     /// The time of the latest commit.
     pub committed_at: Option<model::Millis>,
+    /// Whether the group has been unused for the retention time of offsets, and exists only because their records remain.
+    pub is_dormant: bool,
     /// The topics that the members subscribe to. `None` if they are unknown.
     pub subscribed: Option<BTreeSet<Arc<str>>>,
     /// The members, except in a share group.

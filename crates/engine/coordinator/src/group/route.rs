@@ -23,8 +23,8 @@ use super::group_shard::GroupShard;
 use super::join::Join;
 use super::kind::Group;
 use super::modern::ModernGroup;
-use super::offsets::{commit, delete, expire};
-use super::request::{CommitOffsets, GroupRequest, GroupResponse, Membership};
+use super::offsets::{commit, delete};
+use super::request::{CommitOffsets, GroupRequest, GroupResponse, LogStarts, Membership};
 use super::responses::{join_error, sync_error};
 use super::step::Step;
 use super::tag::GroupTag;
@@ -116,13 +116,23 @@ impl GroupShard {
             }
             GroupRequest::DeleteGroup { group_id } => self.delete_group(now, ticket, &group_id, effects),
             GroupRequest::TopicsDeleted { topics } => self.topics_deleted(now, ticket, &topics, effects),
+            GroupRequest::DormantPartitions => {
+                effects.push(Effect::Reply(
+                    ticket,
+                    GroupResponse::DormantPartitions(self.dormant_partitions(now)),
+                ));
+            }
+            GroupRequest::ExpireOffsets(log_starts) => {
+                self.expire_offsets(now, &log_starts, effects);
+                effects.push(Effect::Reply(ticket, GroupResponse::OffsetsExpired));
+            }
             GroupRequest::Topics => effects.push(Effect::Reply(ticket, GroupResponse::Topics(self.topics()))),
             GroupRequest::GroupIds => {
                 let group_ids = self.groups.keys().cloned().collect();
                 effects.push(Effect::Reply(ticket, GroupResponse::GroupIds(group_ids)));
             }
             GroupRequest::Snapshot { group_ids } => {
-                let snapshot = GroupResponse::Snapshot(self.snapshot(&group_ids));
+                let snapshot = GroupResponse::Snapshot(self.snapshot(now, &group_ids));
                 effects.push(Effect::Reply(ticket, snapshot));
             }
         }
@@ -371,16 +381,13 @@ impl GroupShard {
         self.write_in_batches(now, tombstones, Some((ticket, GroupResponse::TopicsDeleted)), effects);
     }
 
-    pub(super) fn expire_offsets(&mut self, now: Now, effects: &mut Vec<GroupEffect>) {
-        let retention_ms = self.config.offsets_retention_ms;
-        let due = (self.clock_steps.expiry_time(now, retention_ms), retention_ms, &*self.cluster.image);
-        let mut tombstones = Vec::new();
-        for group in self.classic_groups() {
-            expire::expire_group(&self.offsets, group, due, &mut tombstones);
-        }
-        for (group_id, group) in self.modern_groups() {
-            expire::expire_modern_group(&self.offsets, (group_id, group), due, &mut tombstones);
-        }
+    pub(super) fn expire_offsets(
+        &mut self,
+        now: Now,
+        log_starts: &LogStarts,
+        effects: &mut Vec<GroupEffect>,
+    ) {
+        let tombstones = self.expired(now, log_starts);
         self.write_in_batches(now, tombstones, None, effects);
     }
 

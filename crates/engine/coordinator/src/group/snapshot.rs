@@ -21,7 +21,7 @@ const GROUPS_MAX: usize = 1_000;
 
 impl GroupShard {
     /// Copies a prefix of `group_ids`, stopping once the offset limit is reached.
-    pub(super) fn snapshot(&self, group_ids: &[Arc<str>]) -> Snapshot {
+    pub(super) fn snapshot(&self, now: timebase::Now, group_ids: &[Arc<str>]) -> Snapshot {
         let mut snapshot = Snapshot { groups: Vec::new(), answered: 0 };
         let mut offsets = 0;
         for group_id in group_ids.iter().take(GROUPS_MAX) {
@@ -35,6 +35,7 @@ impl GroupShard {
                 (_, Some(group)) => (group.state(), group.member_count()),
                 (_, None) => continue,
             };
+            let committed_at = self.latest_commit(group_id);
             let group = GroupSnapshot {
                 group_id: Arc::clone(group_id),
                 group_type: group.type_name(),
@@ -42,7 +43,8 @@ impl GroupShard {
                 members,
                 offsets: self.offsets_of(group_id),
                 own_commits: self.own_commits(group_id),
-                committed_at: self.latest_commit(group_id),
+                committed_at,
+                is_dormant: self.is_dormant(now, group, committed_at),
                 subscribed: subscribed(group),
                 owners: self.owners(group),
             };
@@ -186,9 +188,9 @@ mod tests {
                 shard.offsets.put(&group_id, "t", partition, offset());
             }
         }
-        let first = shard.snapshot(&group_ids);
+        let first = shard.snapshot(timebase::Now::default(), &group_ids);
         assert_eq!((first.answered, first.groups.len()), (3, 2));
-        let second = shard.snapshot(&group_ids[first.answered..]);
+        let second = shard.snapshot(timebase::Now::default(), &group_ids[first.answered..]);
         assert_eq!((second.answered, second.groups.len()), (1, 1));
         assert_eq!(second.groups[0].offsets.len(), OFFSETS_MAX / 2);
     }

@@ -1,6 +1,7 @@
 //! Tests of the whole shard.
 
 mod consumer_random;
+mod dormant;
 mod happy_path;
 mod large;
 mod large_consumer;

@@ -10,33 +10,48 @@
 //!
 //! A commit that specified a retention time is kept for that long, but expires only when the table allows it.
 //! The offsets of a mirror topic are kept while it is mirrored, and for the retention time after that.
+//! The caller may keep further offsets, which are then [dormant](crate::group::dormant).
 
 use std::collections::HashSet;
+use std::sync::Arc;
 
 use metadata::{MetadataImage, MirrorPhase};
 use model::Millis;
 
-use super::Offsets;
+use super::{CommittedOffset, Offsets};
 use crate::group::classic::{ClassicGroup, State};
 use crate::group::modern::ModernGroup;
 use crate::group::records;
 use crate::shard::CoordinatorRecord;
 
 /// The current time, the retention time in milliseconds, and the metadata.
-type Due<'a> = (Millis, i64, &'a MetadataImage);
+pub(in crate::group) type Due<'a> = (Millis, i64, &'a MetadataImage);
+
+/// An offset whose retention time has passed.
+pub(in crate::group) struct Lapsed<'a> {
+    pub(in crate::group) topic: &'a Arc<str>,
+    pub(in crate::group) partition: i32,
+    pub(in crate::group) offset: &'a CommittedOffset,
+    /// The time from which its retention counts.
+    pub(in crate::group) since: Millis,
+}
+
+/// Returns whether to keep an offset although its retention time has passed.
+pub(in crate::group) type Keeps<'a> = &'a mut dyn FnMut(Lapsed<'_>) -> bool;
 
 /// Adds tombstones for the expired offsets, and for the group itself if nothing else remains.
 pub(in crate::group) fn expire_group(
     offsets: &Offsets,
     group: &ClassicGroup,
     due: Due<'_>,
+    keeps: Keeps<'_>,
     tombstones: &mut Vec<CoordinatorRecord>,
 ) {
     if offsets.of_group(&group.group_id).is_some() && Rule::of(group).is_none() {
         return;
     }
     let rule = Rule::of(group).unwrap_or_default();
-    let is_anything_left = expire_offsets(offsets, &group.group_id, &rule, due, tombstones);
+    let is_anything_left = expire_offsets(offsets, &group.group_id, &rule, due, keeps, tombstones);
     if group.state == State::Empty && !is_anything_left && group.pending_members.is_empty() {
         tombstones.push(records::group_tombstone(&group.group_id));
     }
@@ -47,11 +62,12 @@ pub(in crate::group) fn expire_modern_group(
     offsets: &Offsets,
     (group_id, group): (&str, &dyn ModernGroup),
     due: Due<'_>,
+    keeps: Keeps<'_>,
     tombstones: &mut Vec<CoordinatorRecord>,
 ) {
     let subscribed = group.topics().iter().map(|topic| Box::from(&**topic)).collect();
     let rule = Rule { empty_since: None, subscribed: Some(subscribed) };
-    let is_anything_left = expire_offsets(offsets, group_id, &rule, due, tombstones);
+    let is_anything_left = expire_offsets(offsets, group_id, &rule, due, keeps, tombstones);
     if group.member_count() == 0 && !is_anything_left && group.expires() {
         tombstones.append(&mut group.tombstones());
     }
@@ -63,20 +79,24 @@ fn expire_offsets(
     group_id: &str,
     rule: &Rule,
     (now, retention_ms, image): Due<'_>,
+    keeps: Keeps<'_>,
     tombstones: &mut Vec<CoordinatorRecord>,
 ) -> bool {
     let mut is_anything_left = offsets.open_transactions.contains_key(group_id);
     if let Some(of_group) = offsets.of_group(group_id) {
         for (topic, partition, offset) in of_group.sorted() {
+            let since = rule.since(offset.commit_timestamp);
             let is_due = match offset.expire_timestamp {
                 Some(expire_timestamp) => now >= expire_timestamp,
-                None => now.0 - rule.since(offset.commit_timestamp).0 >= retention_ms,
+                None => now.0 - since.0 >= retention_ms,
             };
             let is_due = is_due
                 && image.mirror_topic(offset.topic_id).is_none_or(|state| {
                     matches!(state.phase, MirrorPhase::Stopped { since_ms, .. } if now.0.saturating_sub(since_ms) >= retention_ms)
                 });
-            if is_due && !rule.is_subscribed(topic) && !offsets.is_pending(group_id, topic, partition) {
+            let has_lapsed =
+                is_due && !rule.is_subscribed(topic) && !offsets.is_pending(group_id, topic, partition);
+            if has_lapsed && !keeps(Lapsed { topic, partition, offset, since }) {
                 tombstones.push(records::offset_tombstone(group_id, topic, partition));
             } else {
                 is_anything_left = true;

@@ -11,7 +11,7 @@ use crate::group::event_log::Eviction;
 use crate::group::group_shard::GroupShard;
 use crate::group::kind::Group;
 use crate::group::offsets::{CommittedOffset, commit};
-use crate::group::request::{CommitOffsets, GroupResponse, OffsetToCommit, Reclaim};
+use crate::group::request::{CommitOffsets, GroupResponse, OffsetToCommit, Reclaim, ReclaimCause};
 use crate::group::step::Step;
 use crate::group::{GroupEffect, records};
 use crate::shard::{CoordinatorRecord, Effect, Ticket};
@@ -112,10 +112,17 @@ impl GroupShard {
                         && request.group_id.is_none()
                 }
             };
-            if is_reader {
-                self.evict_all(now, &group_id, effects);
+            let records = self.lowered_offsets(now, &group_id, request);
+            let eviction = match request.cause {
+                ReclaimCause::Mirror => Some(Eviction::Mirror),
+                ReclaimCause::Restore => {
+                    (request.group_id.is_some() || !records.is_empty()).then_some(Eviction::Restore)
+                }
+            };
+            if let Some(eviction) = eviction.filter(|_| is_reader) {
+                self.evict_all(now, &group_id, eviction, effects);
             }
-            lowered.extend(self.lowered_offsets(now, &group_id, request));
+            lowered.extend(records);
             if matches!(self.groups.get(&group_id), Some(Group::Share(_))) {
                 share_groups.push(group_id);
             }
@@ -123,14 +130,20 @@ impl GroupShard {
         self.write_in_batches(now, lowered, Some((ticket, GroupResponse::Reclaimed(share_groups))), effects);
     }
 
-    fn evict_all(&mut self, now: Now, group_id: &Arc<str>, effects: &mut Vec<GroupEffect>) {
+    fn evict_all(
+        &mut self,
+        now: Now,
+        group_id: &Arc<str>,
+        eviction: Eviction,
+        effects: &mut Vec<GroupEffect>,
+    ) {
         if let Some(member_ids) = self.modern(group_id).map(|group| group.member_ids()) {
             for member_id in &member_ids {
-                self.replay_log.evicting(group_id, member_id, Eviction::Mirror);
+                self.replay_log.evicting(group_id, member_id, eviction);
             }
             return self.remove_members(now, group_id, &member_ids, effects);
         }
-        self.with_group(now, group_id, effects, |group, step| group.evict_all(step, Eviction::Mirror));
+        self.with_group(now, group_id, effects, |group, step| group.evict_all(step, eviction));
         self.maybe_forget(group_id);
     }
 

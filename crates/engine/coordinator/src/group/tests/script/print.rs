@@ -89,7 +89,11 @@ pub(super) fn response(response: &GroupResponse) -> Vec<String> {
         GroupResponse::ConsumerGroupDescribe(group) => consumer::describe(group),
         GroupResponse::ClusterChanged => Vec::new(),
         GroupResponse::Reclaimed(_) | GroupResponse::TopicsDeleted => vec!["done".into()],
-        GroupResponse::Topics(_) | GroupResponse::GroupIds(_) | GroupResponse::Snapshot(_) => Vec::new(),
+        GroupResponse::DormantPartitions(_)
+        | GroupResponse::OffsetsExpired
+        | GroupResponse::Topics(_)
+        | GroupResponse::GroupIds(_)
+        | GroupResponse::Snapshot(_) => Vec::new(),
     }
 }
 
