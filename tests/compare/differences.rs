@@ -184,6 +184,13 @@ pub(super) const INTENTIONAL: &[(&str, &str, &str, &str)] = &[
     ("CreateTopics", "", "topics.configs(flush.messages).value", "as above"),
     ("DescribeConfigs", "", "results.configs(log.flush.interval.messages).value", "as above"),
     (
+        "DescribeConfigs",
+        "",
+        "results.configs(share.isolation.level).value",
+        "by default, a queue delivers no aborted job",
+    ),
+    ("DescribeConfigs", "", "results.configs(share.isolation.level).synonyms", "as above"),
+    (
         "DescribeQuorum",
         "",
         "topics.partitions.leader_epoch",

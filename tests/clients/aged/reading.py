@@ -110,7 +110,9 @@ def check(broker: Broker, client: Client, logs: list[Log], stall_s: float) -> st
     reads = [plan_read(client, consumer, log) for log in logs for consumer in consumers if log.topic in consumer.offsets]
     if client.kind == "share":
         for consumer in consumers:
-            broker.configure(GROUP, consumer.name, {"share.auto.offset.reset": "earliest", "share.isolation.level": consumer.isolation})
+            # Committed records are the default.
+            isolation = {} if consumer.isolation == "read_committed" else {"share.isolation.level": consumer.isolation}
+            broker.configure(GROUP, consumer.name, {"share.auto.offset.reset": "earliest", **isolation})
     with ExitStack() as stack:
         programs = Programs(list(client.launch(broker, consumers)), broker.dir, stack)
         wait_for_none(lambda: unfinished_reads(client, reads, programs), stall_s)

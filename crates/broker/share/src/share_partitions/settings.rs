@@ -112,7 +112,7 @@ mod tests {
         let records = [
             set("share.record.lock.duration.ms", "1000"),
             set("share.auto.offset.reset", "by_duration:PT1M"),
-            set("share.isolation.level", "read_committed"),
+            set("share.isolation.level", "read_uncommitted"),
             set("share.renew.acknowledge.enable", "false"),
             set("ottla.share.order", "key"),
             set("ottla.share.retry.delay.ms", "20"),
@@ -123,7 +123,7 @@ mod tests {
         let defaults = SharePartitionConfig { delivery_count_limit: 7, ..SharePartitionConfig::default() };
         let other = ShareSettings::of(&live, "other");
         assert_eq!(other.partition, defaults);
-        assert_eq!((other.reset, other.isolation), (OffsetReset::Latest, FetchIsolation::HighWatermark));
+        assert_eq!((other.reset, other.isolation), (OffsetReset::Latest, FetchIsolation::TxnCommitted));
 
         let own = ShareSettings::of(&live, "g");
         let expected = SharePartitionConfig {
@@ -135,6 +135,6 @@ mod tests {
         };
         assert_eq!(own.partition, expected);
         let reset = OffsetReset::ByDuration { ms: 60_000 };
-        assert_eq!((own.reset, own.isolation), (reset, FetchIsolation::TxnCommitted));
+        assert_eq!((own.reset, own.isolation), (reset, FetchIsolation::HighWatermark));
     }
 }

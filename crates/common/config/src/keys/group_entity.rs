@@ -52,7 +52,7 @@ config_keys! {
         string().default("latest").offset_reset().per_entity().medium();
     /// Whether the group reads records of open and aborted transactions.
     SHARE_ISOLATION_LEVEL = "share.isolation.level",
-        string().default("read_uncommitted").one_of(&["read_committed", "read_uncommitted"]).per_entity()
+        string().default("read_committed").one_of(&["read_committed", "read_uncommitted"]).per_entity()
             .medium();
     /// Whether members can renew the lock on a record.
     SHARE_RENEW_ACKNOWLEDGE_ENABLE = "share.renew.acknowledge.enable",

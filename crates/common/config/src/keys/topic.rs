@@ -75,7 +75,7 @@ config_keys! {
     UNCLEAN_LEADER_ELECTION_ENABLE = "unclean.leader.election.enable",
         boolean().default("false").per_entity().broker_key("unclean.leader.election.enable").medium();
     /// Number of replicas that must have a record before an acks=all write is acknowledged and consumers can
-    /// read it.
+    /// read it. Unless it is set, a partition with three or more replicas needs two.
     MIN_INSYNC_REPLICAS = "min.insync.replicas",
         int().default("1").at_least(1).per_entity().broker_key("min.insync.replicas").medium();
     /// How batches are compressed on disk: a codec, uncompressed, or producer to keep what the producer
@@ -205,8 +205,10 @@ config_keys! {
     /// How long a snapshot of the table stays readable after the next one.
     OTTLA_TABLE_SNAPSHOT_RETENTION_MS = "ottla.table.snapshot.retention.ms",
         long().default("86400000").at_least(0).per_entity().low().internal();
-    /// The longest time for which retention and compaction wait for the table.
-    OTTLA_TABLE_HOLD_MS = "ottla.table.hold.ms", long().default("86400000").at_least(0).per_entity().low().internal();
+    /// The longest time for which retention and compaction wait for the table. They never wait on a disk that
+    /// is nearly full.
+    OTTLA_TABLE_HOLD_MS = "ottla.table.hold.ms",
+        long().default("9223372036854775807").at_least(0).per_entity().low().internal();
     /// Id of the topic that `ottla import` copies into this one. DescribeConfigs returns it only when asked for it by name,
     /// so that tools which mirror settings do not send it to Apache Kafka.
     OTTLA_IMPORT_SOURCE_TOPIC_ID = "ottla.import.source.topic.id",

@@ -160,9 +160,12 @@ impl Log {
         Ok(self.due_work(due.map(|(since, index)| (self.released_at(since), index)), high_watermark, now))
     }
 
-    /// Adds the time for which a table may hold work back on purpose.
+    /// Adds the time for which a table may hold work back on purpose. A hold without a limit is reported after a day, because the disk
+    /// fills and erasure waits.
     fn released_at(&self, due: Millis) -> Millis {
-        after(due, self.config.hold.as_ref().filter(|_| self.held.is_some()).map_or(0, |hold| hold.ms))
+        const DAY_MS: i64 = 24 * 60 * 60 * 1000;
+        let hold_ms = self.config.hold.as_ref().filter(|_| self.held.is_some()).map_or(0, |hold| hold.ms);
+        after(due, if hold_ms == i64::MAX { DAY_MS } else { hold_ms })
     }
 
     fn due_work(&mut self, due: Due, high_watermark: Offset, now: Millis) -> Option<DueWork> {
