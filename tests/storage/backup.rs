@@ -416,3 +416,92 @@ fn a_restored_cluster_uploads_and_deletes_nothing_until_it_is_confirmed() {
 fn is_waiting(cluster: &Cluster) -> bool {
     cluster.ottla(&["cluster", "confirm-original", "--dry-run"]).stdout().contains("would confirm")
 }
+
+fn committed(cluster: &Cluster, group: &str) -> i64 {
+    let listed = cluster.ottla(&["group", "describe", group, "-o", "json"]).stdout();
+    serde_json::from_str::<Value>(&listed).unwrap()["items"][0]["offsets"][0]["committed"]
+        .as_i64()
+        .unwrap_or_else(|| panic!("{listed}"))
+}
+
+#[test]
+fn groups_that_are_ahead_of_a_restored_log_miss_no_new_record() {
+    let settings = ["offsets.topic.num.partitions=3", "share.coordinator.state.topic.num.partitions=1"];
+    let mut cluster = with_topic(Cluster::start(3, &settings), &[3]);
+    let take = |cluster: &Cluster, count: &str| {
+        cluster
+            .ottla(&["consume", TOPIC, "--share-group", "queue", "-n", count, "--timeout", "2m"])
+            .stdout()
+            .lines()
+            .count()
+    };
+    cluster.ottla(&["config", "set", "group:queue", "share.auto.offset.reset=earliest"]).succeeds();
+    let backup = Backup::of(&cluster.data_dir(3));
+    produce(&mut cluster.client(), TOPIC, 5);
+    // Their coordinators are on different brokers.
+    for (group, offset) in [("a", 15), ("b", 15), ("c", 15), ("behind", 4)] {
+        cluster.client().commit_offset(group, TOPIC, 0, offset);
+    }
+    assert_eq!(take(&cluster, "15"), 15);
+    cluster.stop(3);
+    backup.restore(&cluster.data_dir(3));
+    cluster.restart(3);
+
+    produce(&mut cluster.client(), TOPIC, 8);
+    assert_eq!(["a", "b", "c", "behind"].map(|group| committed(&cluster, group)), [10, 10, 10, 4]);
+    assert_eq!(take(&cluster, "8"), 8);
+}
+
+const QUICK_RETENTION: [&str; 2] = ["log.initial.task.delay.ms=0", "log.retention.check.interval.ms=100"];
+
+/// Returns once retention has run, which a topic with a size limit shows.
+fn await_retention(broker: &BrokerProcess, probe: &str) {
+    broker.ottla(&["topic", "create", probe, "--set", "retention.bytes=0"]).succeeds();
+    for round in 1..=2 {
+        produce(&mut broker.client(), probe, 1);
+        until("retention has run", || Reader::new(probe).offset(&mut broker.client(), EARLIEST) == round);
+    }
+}
+
+#[test]
+fn retention_spares_an_old_backup_until_the_cluster_is_confirmed() {
+    let mut live = BrokerProcess::start(&[]);
+    live.ottla(&["topic", "create", TOPIC]).succeeds();
+    produce(&mut live.client(), TOPIC, 10);
+    live.stop();
+    let dir = tempfile::tempdir().unwrap();
+    Backup::of(live.data_dir()).restore(dir.path());
+    let start = |broker: &BrokerProcess| Reader::new(TOPIC).offset(&mut broker.client(), EARLIEST);
+
+    let restored = BrokerProcess::start_on(dir.path(), &QUICK_RETENTION);
+    await_retention(&restored, "first");
+    let restored = restored.kill_and_restart();
+    await_retention(&restored, "second");
+    assert_eq!(start(&restored), 0);
+    until("the doctor says so", || doctor(&restored).contains("KafkaRestorePausesRetention"));
+    restored.ottla(&["cluster", "confirm-original", "--yes"]).succeeds();
+    until("the old records are deleted", || start(&restored) == 10);
+    assert!(!doctor(&restored).contains("KafkaRestorePausesRetention"));
+}
+
+#[test]
+fn retention_waits_if_the_clock_is_far_beyond_the_last_run() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut broker = BrokerProcess::start_on(dir.path(), &[]);
+    broker.ottla(&["topic", "create", TOPIC]).succeeds();
+    produce(&mut broker.client(), TOPIC, 10);
+    broker.stop();
+    let last_run = dir.path().join(".last-run");
+    let recorded = fs::read_to_string(&last_run).unwrap();
+    // As if the node had last run when the records were written.
+    fs::write(&last_run, "1000000 0 -1\n").unwrap();
+    let mut broker = BrokerProcess::start_on(dir.path(), &QUICK_RETENTION);
+    await_retention(&broker, "probe");
+    assert_eq!(Reader::new(TOPIC).offset(&mut broker.client(), EARLIEST), 0);
+    assert!(broker.has_logged("the system clock is far beyond this node's last run"));
+
+    broker.stop();
+    fs::write(&last_run, recorded).unwrap();
+    let broker = BrokerProcess::start_on(dir.path(), &QUICK_RETENTION);
+    until("the old records are deleted", || Reader::new(TOPIC).offset(&mut broker.client(), EARLIEST) == 10);
+}

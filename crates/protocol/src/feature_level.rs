@@ -30,8 +30,9 @@ impl FeatureLevel {
     pub const TABLES: Self = Self(5);
     pub const JSON_TABLES: Self = Self(6);
     pub const GOVERNANCE: Self = Self(7);
+    pub const SAFE_DEFAULTS: Self = Self(8);
     /// The level of this release.
-    pub const NEWEST: Self = Self::GOVERNANCE;
+    pub const NEWEST: Self = Self::SAFE_DEFAULTS;
 
     /// Returns the level that introduced a private API, or `None` for any other key.
     #[must_use]
@@ -43,6 +44,7 @@ impl FeatureLevel {
             crate::mirroring::MIRRORING_API_KEY => Some(Self::MIRRORING),
             crate::tables::TABLES_API_KEY => Some(Self::TABLES),
             crate::governance::GOVERNANCE_API_KEY => Some(Self::GOVERNANCE),
+            crate::lower_offsets::LOWER_OFFSETS_API_KEY => Some(Self::SAFE_DEFAULTS),
             _ => None,
         }
     }
@@ -83,6 +85,7 @@ impl fmt::Display for FeatureLevel {
             Self::TABLES => "tables",
             Self::JSON_TABLES => "the table format json",
             Self::GOVERNANCE => "groups, roles and tenants",
+            Self::SAFE_DEFAULTS => "the safe defaults",
             Self(other) => return write!(f, "feature level {other}"),
         })
     }

@@ -18,6 +18,7 @@ mod handshake;
 pub mod header;
 mod json_api;
 pub mod legacy;
+pub mod lower_offsets;
 pub mod messages;
 pub mod mirroring;
 pub mod quorum;

@@ -29,6 +29,7 @@ mod governance;
 mod incremental_alter_configs;
 mod list_config_resources;
 mod list_partition_reassignments;
+pub(crate) mod lower_offsets;
 mod mutation_quota;
 mod renew_delegation_token;
 mod update_features;
@@ -43,6 +44,7 @@ use crate::Admin;
 pub(crate) fn apis(service: &Arc<Admin>) -> Vec<Api> {
     let mut apis = vec![
         Api::of(service, ApiKey::DeleteGroups, delete_groups::VERSIONS, delete_groups::handle),
+        lower_offsets::api(service),
         Api::new(ApiKey::CreateTopics, create_topics::VERSIONS, create_topics::handle).forwarded(),
         Api::new(ApiKey::DeleteTopics, delete_topics::VERSIONS, delete_topics::handle).forwarded(),
         Api::new(ApiKey::DescribeConfigs, describe_configs::VERSIONS, |context, input| {

@@ -10,7 +10,6 @@ use node::duties::{Cause, Due, Duty};
 use node::{Node, clock};
 use storage::log::DueWork;
 use storage::log_manager::DueCleanup;
-use storage::retention_clock::RetentionClock;
 use supervisor::Task;
 use timebase::Now;
 
@@ -33,9 +32,8 @@ pub(crate) struct CleanupAudit {
 impl CleanupAudit {
     /// Never returns.
     pub(crate) async fn run(self: Arc<Self>) {
-        let mut retention_clock = RetentionClock::default();
         loop {
-            let wall = retention_clock.now(clock::now(), clock::since_boot());
+            let wall = self.node.retention_time.steady();
             let this = Arc::clone(&self);
             let audit = move || this.audit(Now { wall, monotonic: clock::monotonic() });
             drop(file_work::begin(Task::restarted("cleanup-audit"), audit).await);
@@ -55,7 +53,12 @@ impl CleanupAudit {
         };
         let interval = node.config.get_duration(keys::LOG_RETENTION_CHECK_INTERVAL_MS);
         let first_pass = node.config.get_duration(keys::LOG_INITIAL_TASK_DELAY_MS);
-        update(Duty::Retention, interval.max(first_pass).saturating_add(2 * INTERVAL), |log| log.retention);
+        let patience = interval.max(first_pass).saturating_add(2 * INTERVAL);
+        if node.retention_pause_ms().is_some() {
+            node.retention_time.set_spared_logs(logs.iter().filter(|log| log.retention.is_some()).count());
+        } else {
+            update(Duty::Retention, patience, |log| log.retention);
+        }
         update(Duty::Compaction, COMPACTION_TIME, |log| log.compaction);
         update(Duty::Erasure, ERASURE_TIME, |log| log.erasure);
     }

@@ -8,7 +8,6 @@ use model::TopicPartition;
 use network::file_work;
 use node::{Node, clock};
 use storage::log_manager::RetentionPass;
-use storage::retention_clock::RetentionClock;
 use supervisor::Task;
 use tokio::task::JoinHandle;
 
@@ -27,18 +26,22 @@ impl Retention {
     /// Deletes old segments every `log.retention.check.interval.ms`, until the broker stops.
     pub(crate) async fn enforce_retention(self: Arc<Self>) {
         let interval = self.duration(keys::LOG_RETENTION_CHECK_INTERVAL_MS);
-        let mut clock = RetentionClock::default();
         let mut wait = self.duration(keys::LOG_INITIAL_TASK_DELAY_MS);
+        // The start has logged a jump since the last run.
+        let mut was_held_back = self.node.retention_time.is_held_back();
         while self.sleep(wait).await {
-            let now = clock.now(clock::now(), clock::since_boot());
-            if clock.is_held_back() {
+            let now = self.node.retention_now();
+            let is_held_back = self.node.retention_time.is_held_back();
+            if is_held_back && !was_held_back {
                 tracing::warn!(
                     "the system clock jumped forward; retention keeps using the earlier time for one hour"
                 );
             }
+            was_held_back = is_held_back;
             let this = Arc::clone(&self);
             let pass = move || {
                 let node = &this.node;
+                node.retention_time.store_if_due(&node.log_manager);
                 node.log_manager.enforce_retention(&*node.replicas, &|id| leads(node, id), now)
             };
             let pass = file_work::begin(Task::restarted("retention"), pass).await.unwrap_or_default();

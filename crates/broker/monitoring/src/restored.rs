@@ -22,3 +22,15 @@ pub(crate) fn finding(node: &Node) -> Option<Finding> {
     );
     (!used.is_empty()).then(|| checks::RESTORE_UNCONFIRMED.finding(format!("broker {id}"), message))
 }
+
+/// Returns `None` unless the broker has records that retention will delete when the wait ends.
+pub(crate) fn paused_retention(node: &Node) -> Option<Finding> {
+    let hours = node.retention_pause_ms()?.unsigned_abs().div_ceil(3_600_000);
+    let count = Some(node.retention_time.spared_logs()).filter(|count| *count > 0)?;
+    let id = node.node_id;
+    let message = format!(
+        "Broker {id} runs on restored or copied data, with records that are past their retention (partitions: {count}). They are \
+         deleted when the cluster is confirmed, or in {hours} h"
+    );
+    Some(checks::RESTORE_PAUSES_RETENTION.finding(format!("broker {id}"), message))
+}

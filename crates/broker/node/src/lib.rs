@@ -41,6 +41,8 @@ pub mod reader;
 pub mod request_batcher;
 pub mod response_memory;
 pub mod responses;
+pub mod restored_logs;
+pub mod retention_time;
 pub mod schema_validation;
 pub mod service;
 pub mod shards;

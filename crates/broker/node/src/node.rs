@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicI64, Ordering};
 use config::{Config, keys};
 use controller::{BrokerRegistration, Controller};
 use metadata::MetadataImage;
-use model::{BrokerEpoch, BrokerId};
+use model::{BrokerEpoch, BrokerId, Millis};
 use network::compute::ComputePool;
 use network::limits::ConnectionRegistry;
 use replication::ReplicaManager;
@@ -24,6 +24,8 @@ use crate::failures::Failures;
 use crate::live_configs::LiveConfigs;
 use crate::reader::PartitionReader;
 use crate::response_memory::ResponseMemory;
+use crate::restored_logs::RestoredLogs;
+use crate::retention_time::RetentionTime;
 
 /// A node that has joined its cluster. A controller-only node has one too, but leads and follows no partitions.
 pub struct Node {
@@ -42,6 +44,8 @@ pub struct Node {
     pub replicas: Arc<ReplicaManager>,
     pub reader: Arc<PartitionReader>,
     pub end_offsets: EndOffsets,
+    pub retention_time: RetentionTime,
+    pub restored_logs: RestoredLogs,
 
     pub controller: Arc<Controller>,
     pub controller_channel: Arc<ControllerChannel>,
@@ -147,6 +151,18 @@ impl Node {
     pub fn may_change_shared_state(&self) -> bool {
         let image = self.image();
         self.knows_own_registration(&image) && !image.restored_brokers().contains_key(&self.node_id)
+    }
+
+    /// Returns the time for retention. While that is paused, it is one at which no record is old.
+    #[must_use]
+    pub fn retention_now(&self) -> Millis {
+        if self.retention_pause_ms().is_some() { Millis(0) } else { self.retention_time.steady() }
+    }
+
+    /// Returns for how much longer a restore pauses retention by age, unless the cluster is confirmed.
+    #[must_use]
+    pub fn retention_pause_ms(&self) -> Option<i64> {
+        self.retention_time.pause_ms().filter(|_| !self.may_change_shared_state())
     }
 
     /// Returns whether `image` has this process's registration. An older one cannot say whether the broker was restored.

@@ -37,6 +37,37 @@ impl Share {
     /// # Errors
     /// A coordinator is unavailable, or the group has members.
     pub async fn rewind_start_offsets(&self, group_id: &str, ends: &StartOffsets) -> Result<(), ApiError> {
+        let mut starts = StartOffsets::new();
+        for ((topic_id, index), read, end) in self.read_offsets(group_id, ends).await? {
+            starts.entry(topic_id).or_default().insert(index, read.start.min(end));
+        }
+        if starts.is_empty() {
+            return Ok(());
+        }
+        self.alter_start_offsets(group_id.into(), starts).await?.into_values().collect()
+    }
+
+    /// Returns those of `ends` beyond which the group has finished records.
+    ///
+    /// # Errors
+    /// A coordinator is unavailable.
+    pub async fn passed_ends(&self, group_id: &str, ends: &StartOffsets) -> Result<StartOffsets, ApiError> {
+        let mut passed = StartOffsets::new();
+        for ((topic_id, index), read, end) in self.read_offsets(group_id, ends).await? {
+            if read.end > end {
+                passed.entry(topic_id).or_default().insert(index, end);
+            }
+        }
+        Ok(passed)
+    }
+
+    /// Returns, for each of `ends` in which the group has a state: the partition, a range that begins at the start offset and is as long
+    /// as the number of finished records after it, and the end.
+    async fn read_offsets(
+        &self,
+        group_id: &str,
+        ends: &StartOffsets,
+    ) -> Result<Vec<((Uuid, i32), std::ops::Range<Offset>, Offset)>, ApiError> {
         let request =
             GroupRequest::ShareStates { group_id: group_id.into(), request: ShareStatesRequest::List };
         let listed = self.groups.submit(group_id, request).outcome(self.groups.commit_timeout_ms()).await?;
@@ -47,16 +78,15 @@ impl Share {
         for (topic_id, indexes) in &mut partitions {
             indexes.retain(|index| end(topic_id, index).is_some());
         }
-        let mut starts = StartOffsets::new();
+        let mut read = Vec::new();
         for ((topic_id, index), summary) in self.share_state_summaries(group_id, &partitions).await {
-            if let Some((start, end)) = summary?.start_offset.zip(end(&topic_id, &index)) {
-                starts.entry(topic_id).or_default().insert(index, start.min(end));
+            let summary = summary?;
+            if let Some((start, end)) = summary.start_offset.zip(end(&topic_id, &index)) {
+                let finished = i64::from(summary.delivery_complete_count.max(0));
+                read.push(((topic_id, index), start..Offset(start.0.saturating_add(finished)), end));
             }
         }
-        if starts.is_empty() {
-            return Ok(());
-        }
-        self.alter_start_offsets(group_id.into(), starts).await?.into_values().collect()
+        Ok(read)
     }
 
     /// Advances the group to the start offsets that it has in a mirror's source. It moves back only in topics that `may_rewind`. A group

@@ -56,16 +56,15 @@ use std::time::Duration;
 use config::{Config, keys};
 use metadata::MetadataImage;
 use model::{Millis, Uuid};
+use node::Node;
 use node::internal_topics::remote_log_metadata::tiered_topic;
 use node::memory::BufferLimits;
 use node::topic_writer::TopicWriter;
-use node::{Node, clock};
 use parking_lot::Mutex;
 use remote_store::{RemoteStore, StoreOptions, TopicIdPartition};
 use replication::Partition;
 use replication::counters::Counter;
 use replication::throttle::Throttle;
-use storage::retention_clock::RetentionClock;
 use supervisor::Task;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::timeout;
@@ -114,7 +113,6 @@ pub struct Tiering {
     /// Replicas whose logs are being restarted after the segments in remote storage.
     beginning: Mutex<HashSet<Key>>,
     /// Clock for retention, which delays the effect of a forward jump of the system clock.
-    retention_clock: Mutex<RetentionClock>,
     /// `remote.log.manager.copier.thread.pool.size`
     copying: ConcurrencyLimit,
     /// `remote.log.reader.threads`
@@ -191,6 +189,7 @@ impl Tiering {
         };
         let store = RemoteStore::open(&options)
             .map_err(|error| format!("{}: {error}", keys::OTTLA_REMOTE_STORAGE))?;
+        store.restrict_local_access();
         let (live, replicas) = (Arc::clone(&node.live), Arc::clone(&node.replicas));
         let interval = config.get_duration(keys::REMOTE_LOG_MANAGER_TASK_INTERVAL_MS);
         let tiering = Arc::new(Self {
@@ -208,7 +207,6 @@ impl Tiering {
             failed_leftovers: Mutex::default(),
             remote_sizes: Mutex::default(),
             beginning: Mutex::default(),
-            retention_clock: Mutex::default(),
             copying: ConcurrencyLimit::default(),
             reading: ConcurrencyLimit::default(),
             copy_quota,
@@ -229,9 +227,6 @@ impl Tiering {
     async fn run_partition_scans(self: Arc<Self>) {
         loop {
             let Some(node) = self.node.upgrade() else { return };
-            // Keep the retention clock running. If it were first read on becoming leader, it could not detect
-            // an earlier jump.
-            self.retention_clock.lock().now(clock::now(), clock::since_boot());
             self.remote_read_cache.evict_expired();
             self.store.trim();
             let mut led = tiered_partitions(&node);

@@ -47,7 +47,7 @@ impl Tiering {
         let expired = log.expired(&Retention {
             retention_ms,
             retention_bytes: None,
-            now: self.retention_clock.lock().now(clock::now(), clock::since_boot()),
+            now: node.retention_now(),
             log_start_offset: start,
             local_only_bytes: 0,
         });

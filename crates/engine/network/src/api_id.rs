@@ -4,6 +4,7 @@ use protocol::balancing::BALANCING_API_KEY;
 use protocol::diagnostics::DIAGNOSTICS_API_KEY;
 use protocol::governance::GOVERNANCE_API_KEY;
 use protocol::header::begin_response;
+use protocol::lower_offsets::LOWER_OFFSETS_API_KEY;
 use protocol::mirroring::MIRRORING_API_KEY;
 use protocol::schema_registry::SCHEMA_REGISTRY_API_KEY;
 use protocol::tables::TABLES_API_KEY;
@@ -26,6 +27,7 @@ pub enum ApiId {
     Mirroring,
     Tables,
     Governance,
+    LowerOffsets,
 }
 
 impl ApiId {
@@ -37,6 +39,7 @@ impl ApiId {
             Self::Mirroring,
             Self::Tables,
             Self::Governance,
+            Self::LowerOffsets,
         ];
         ApiKey::ALL.iter().copied().map(Self::Kafka).chain(private)
     }
@@ -51,6 +54,7 @@ impl ApiId {
             MIRRORING_API_KEY => Some(Self::Mirroring),
             TABLES_API_KEY => Some(Self::Tables),
             GOVERNANCE_API_KEY => Some(Self::Governance),
+            LOWER_OFFSETS_API_KEY => Some(Self::LowerOffsets),
             _ => ApiKey::from_code(code).map(Self::Kafka),
         }
     }
@@ -74,6 +78,7 @@ impl ApiId {
             Self::Mirroring => PRIVATE_INDEX + 3,
             Self::Tables => PRIVATE_INDEX + 4,
             Self::Governance => PRIVATE_INDEX + 5,
+            Self::LowerOffsets => PRIVATE_INDEX + 6,
         }
     }
 
@@ -87,6 +92,7 @@ impl ApiId {
             Self::Mirroring => "Mirroring",
             Self::Tables => "Tables",
             Self::Governance => "Governance",
+            Self::LowerOffsets => "LowerOffsets",
         }
     }
 

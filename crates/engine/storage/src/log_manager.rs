@@ -24,6 +24,7 @@ mod due;
 mod duplicates;
 mod future_dir;
 mod future_log;
+mod last_run;
 mod log_dir;
 mod logs;
 mod lost_beginnings;

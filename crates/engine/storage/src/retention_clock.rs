@@ -5,6 +5,8 @@
 //! therefore ignored for an hour, during which time advances as before. A backward jump deletes nothing early
 //! and is accepted at once.
 //!
+//! A start more than a day after the last run counts as such a jump, because a node cannot tell downtime from a wrong clock.
+//!
 //! Pure: both clocks are arguments.
 
 use model::Millis;
@@ -13,6 +15,18 @@ use model::Millis;
 const ACCEPTED_AFTER_MS: i64 = 60 * 60 * 1000;
 /// The most that a slewed clock may gain between two readings.
 const TOLERANCE_MS: i64 = 60 * 1000;
+
+/// A longer time between two runs counts as a jump.
+const DOWNTIME_MS_MAX: i64 = 24 * 60 * 60 * 1000;
+
+/// The state of a [`RetentionClock`] that outlasts its process.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct LastRun {
+    /// The time that the clock showed.
+    pub time: Millis,
+    /// How long a jump had lasted that was not accepted yet. Without it, a node that only runs briefly would never accept one.
+    pub held_back_ms: i64,
+}
 
 /// A wall clock that delays forward jumps.
 #[derive(Debug, Default)]
@@ -25,6 +39,25 @@ pub struct RetentionClock {
 }
 
 impl RetentionClock {
+    /// Returns the clock of a process that starts at `wall`.
+    #[must_use]
+    pub fn resume(last: LastRun, wall: Millis, monotonic: Millis) -> Self {
+        if wall.0.saturating_sub(last.time.0) <= DOWNTIME_MS_MAX {
+            return Self::default();
+        }
+        let since = Millis(monotonic.0.saturating_sub(last.held_back_ms));
+        Self {
+            accepted: Some(last.time.0.saturating_sub(monotonic.0)),
+            ahead: Some((wall.0.saturating_sub(monotonic.0), since)),
+        }
+    }
+
+    /// Returns the state for [`Self::resume`].
+    pub fn last_run(&mut self, wall: Millis, monotonic: Millis) -> LastRun {
+        let time = self.now(wall, monotonic);
+        LastRun { time, held_back_ms: self.ahead.map_or(0, |(_, since)| monotonic.0.saturating_sub(since.0)) }
+    }
+
     /// Returns the time to use for retention. `wall` is the wall-clock time, and `monotonic` is read from a
     /// clock that is never set and keeps running during suspend.
     pub fn now(&mut self, wall: Millis, monotonic: Millis) -> Millis {
@@ -57,13 +90,29 @@ impl RetentionClock {
 mod tests {
     use model::Millis;
 
-    use super::RetentionClock;
+    use super::{LastRun, RetentionClock};
 
     const HOUR: i64 = 60 * 60 * 1000;
     const YEAR: i64 = 365 * 24 * HOUR;
 
     fn now(clock: &mut RetentionClock, wall: i64, monotonic: i64) -> i64 {
         clock.now(Millis(wall), Millis(monotonic)).0
+    }
+
+    #[test]
+    fn a_start_long_after_the_last_run_is_a_jump_that_restarts_do_not_prolong() {
+        let last = LastRun { time: Millis(50 * YEAR), held_back_ms: 0 };
+        let mut soon = RetentionClock::resume(last, Millis(50 * YEAR + 23 * HOUR), Millis(0));
+        assert_eq!(now(&mut soon, 50 * YEAR + 23 * HOUR, 0), 50 * YEAR + 23 * HOUR);
+
+        let mut late = RetentionClock::resume(last, Millis(51 * YEAR), Millis(7));
+        assert_eq!(now(&mut late, 51 * YEAR, 7), 50 * YEAR);
+        let last = late.last_run(Millis(51 * YEAR + HOUR / 2), Millis(7 + HOUR / 2));
+        assert_eq!(last, LastRun { time: Millis(50 * YEAR + HOUR / 2), held_back_ms: HOUR / 2 });
+
+        let mut again = RetentionClock::resume(last, Millis(51 * YEAR + HOUR), Millis(0));
+        assert_eq!(now(&mut again, 51 * YEAR + HOUR, 0), 50 * YEAR + HOUR / 2);
+        assert_eq!(now(&mut again, 51 * YEAR + 3 * HOUR / 2, HOUR / 2), 51 * YEAR + 3 * HOUR / 2);
     }
 
     #[test]

@@ -64,6 +64,10 @@ pub(crate) fn run(seed: u64, strikes: Strikes) {
             info!("{STRIKE}{number}: {next:?}");
             if let Step::Pass(hours, absence) = *next {
                 player.pass(hours, absence).await;
+                // The last run's time is stored once an hour.
+                if hours >= 23 && !matches!(absence, Absence::Paused) {
+                    player.outlast_doubt().await;
+                }
             }
             step("a step", Box::pin(player.play(*next))).await;
         }
@@ -115,6 +119,11 @@ impl Player<'_> {
         start_all(self.world).await;
     }
 
+    /// Lets the hour pass for which retention disregards a start that is more than a day after the last run.
+    async fn outlast_doubt(&self) {
+        self.pass(1, Absence::Paused).await;
+    }
+
     /// Gives the background work time to do too much, and then waits until it has done enough.
     async fn check(&self) {
         pause(5_000..=5_000).await;
@@ -159,7 +168,8 @@ impl Player<'_> {
     }
 
     async fn commit(&mut self, group: usize) {
-        let offset = self.world.new_id() as i64;
+        // At the end of the log, where the offset stays, or just before it, where it expires with the last record.
+        let offset = (self.truth.end(EXPIRING) - self.world.new_id() as i64 % 2).max(0);
         let offsets = [(EXPIRING.to_owned(), 0, offset)];
         let name = truth::group_name(group);
         self.world
@@ -179,6 +189,7 @@ impl Player<'_> {
         // Until it has registered, the others take it for its former self.
         pause(10_000..=10_000).await;
         convergence::cluster(self.world).await;
+        self.outlast_doubt().await;
         self.check().await;
     }
 
@@ -200,6 +211,7 @@ impl Player<'_> {
         eventually("unclean elections", is_settled).await;
         restore::confirm(self.world).await;
         start_all(self.world).await;
+        self.outlast_doubt().await;
         self.check().await;
     }
 }

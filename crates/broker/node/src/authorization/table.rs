@@ -108,6 +108,9 @@ const GOVERNANCE_PERMISSIONS: &[Permission] = &[
     permission(Operation::Describe, ResourceType::Topic, Hidden),
 ];
 
+const LOWER_OFFSETS_PERMISSIONS: &[Permission] =
+    &[permission(Operation::ClusterAction, ResourceType::Cluster, Refused)];
+
 macro_rules! table {
     ($($($api:ident)|+ => [$($operation:ident $type:ident $on_denial:ident $($condition:literal)?),*];)*) => {
         /// Returns the permissions that the API requires on a broker listener, or on a controller listener if
@@ -121,6 +124,7 @@ macro_rules! table {
                 ApiId::Mirroring => MIRRORING_PERMISSIONS,
                 ApiId::Tables => TABLES_PERMISSIONS,
                 ApiId::Governance => GOVERNANCE_PERMISSIONS,
+                ApiId::LowerOffsets => LOWER_OFFSETS_PERMISSIONS,
                 $(ApiId::Kafka($(ApiKey::$api)|+) => const { &[$(
                     permission(Operation::$operation, ResourceType::$type, $on_denial)$(.when($condition))?
                 ),*] },)*

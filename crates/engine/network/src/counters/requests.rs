@@ -16,8 +16,8 @@ use crate::api_id::ApiId;
 pub use stamp::RequestStamp;
 
 /// Follower fetches are counted separately, at an index above all API keys.
-const FETCH_FOLLOWER: u8 = 126;
-const KINDS: usize = 127;
+const FETCH_FOLLOWER: u8 = 127;
+const KINDS: usize = 128;
 /// Higher than any API version in Kafka.
 const VERSIONS: usize = 24;
 /// Number of error codes tracked, starting at −1. Codes out of range count as −1, `UNKNOWN_SERVER_ERROR`.

@@ -64,6 +64,10 @@ impl Truth {
         records.push(written);
     }
 
+    pub(super) fn end(&self, topic: &str) -> i64 {
+        self.records.get(topic).and_then(|records| records.last()).map_or(0, |last| last.offset + 1)
+    }
+
     pub(super) fn commit(&mut self, group: usize, offset: i64) {
         self.commits.insert(group, (offset, client::now_ms()));
     }
@@ -79,18 +83,23 @@ impl Truth {
                 }
                 check_producers(&cluster, topic, records, started_at).await?;
             }
-            self.check_commits(&cluster).await
+            self.check_commits(&cluster, started_at).await
         };
         check.await.map_err(|error: ClientError| error.to_string())
     }
 
-    async fn check_commits(&self, cluster: &Cluster) -> Result<(), ClientError> {
+    async fn check_commits(&self, cluster: &Cluster, started_at: i64) -> Result<(), ClientError> {
         for (group, (offset, time)) in &self.commits {
+            let earliest = [Wanted::new(EXPIRING, 0, OffsetSpec::Earliest)];
             let all = groups::offsets(cluster, &group_name(*group)).await?;
             let found = groups::find_offset(&all, EXPIRING, 0).map(|it| it.offset);
-            let is_right = found == Some(*offset) || found.is_none() && !is_younger(*time, OFFSET_DAYS);
+            let is_below_start =
+                *offset < offsets::list(cluster, &earliest, false).await?.remove(0).1?.offset;
+            let may_expire = is_below_start && !is_younger(*time, OFFSET_DAYS);
+            let is_right = found == Some(*offset) || found.is_none() && may_expire;
             assert!(is_right, "group {group} has {found:?} instead of {offset}");
-            if found.is_some() && is_older(*time, OFFSET_DAYS) {
+            // A start after a long absence counts as a step of the clock, which delays the expiry.
+            if found.is_some() && is_below_start && is_older(started_at.max(*time), OFFSET_DAYS) {
                 return Err(ClientError::Invalid(format!("the offset of group {group} remains")));
             }
         }

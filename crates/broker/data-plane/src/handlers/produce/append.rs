@@ -1,6 +1,7 @@
 //! Stage 1 of a produce request: validates each partition's batch and appends it.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use bytes::Bytes;
 use model::{ErrorCode, Offset, clamp};
@@ -26,6 +27,8 @@ use crate::Context;
 
 /// The first version in which zstd may be used (KIP-110).
 const ZSTD_SINCE: i16 = 7;
+/// How long a write to a restored log waits before its producer is told to retry.
+const RESTORE_WAIT_MAX: Duration = Duration::from_secs(5);
 
 /// The result of stage 1 for one partition.
 struct Outcome {
@@ -49,7 +52,8 @@ pub(super) async fn append_all(
     refusals: &Refusals,
 ) -> (ProduceResponse, Vec<Pending>) {
     let is_awaited = request.acks == ACKS_ALL;
-    let mut progress = Progress { allowance: validation::TURN, catch_up: CatchUp::default() };
+    let mut progress =
+        Progress { allowance: validation::TURN, catch_up: CatchUp::default(), has_waited_for_restore: false };
     let mut responses = Vec::with_capacity(request.topic_data.len());
     let (mut pending, mut forwards) = (Vec::new(), Vec::new());
     // Like Kafka, omit topics without partitions from the response.
@@ -169,6 +173,26 @@ impl<'a> Appender<'a> {
         }
     }
 
+    /// Waits until no group has an offset beyond the end of a restored log. A request waits in vain only once, however many
+    /// partitions it has.
+    async fn await_lowered_offsets(
+        &self,
+        partition: &Partition,
+        index: i32,
+        progress: &mut Progress,
+    ) -> Result<(), PartitionProduceResponse> {
+        let node = &self.context.node;
+        let patience = if progress.has_waited_for_restore { Duration::ZERO } else { RESTORE_WAIT_MAX };
+        // A follower refuses the write anyway, and names the leader.
+        if partition.leader().0 != Some(node.node_id)
+            || node.restored_logs.wait_until_open((self.topic.id, index), patience).await
+        {
+            return Ok(());
+        }
+        progress.has_waited_for_restore = true;
+        Err(failed(index, ErrorCode::NotLeaderOrFollower))
+    }
+
     async fn append(
         &self,
         partition: &Arc<Partition>,
@@ -180,6 +204,9 @@ impl<'a> Appender<'a> {
             Records::Bytes(bytes) => bytes,
             Records::Null | Records::Elsewhere(_) => &no_records,
         };
+        if self.context.node.restored_logs.has_closed() {
+            Box::pin(self.await_lowered_offsets(partition, data.index, progress)).await?;
+        }
         if let Some(log_start_offset) = copies::log_start_offset(data) {
             return copies::append(partition, data.index, records.clone(), log_start_offset);
         }

@@ -28,6 +28,8 @@ pub(super) struct Appender<'a> {
 pub(super) struct Progress {
     pub(super) allowance: Allowance,
     pub(super) catch_up: CatchUp,
+    /// Whether a wait for a restored log has timed out.
+    pub(super) has_waited_for_restore: bool,
 }
 
 /// A batch that is in the log.

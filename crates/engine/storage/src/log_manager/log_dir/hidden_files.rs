@@ -17,6 +17,7 @@ use super::{BOOT_ID, CLEAN_SHUTDOWN};
 use crate::checkpoint::store_text;
 use crate::fs::{Fs, remove_if_exists};
 use crate::journal::Location;
+use crate::log_manager::last_run::LAST_RUN;
 use crate::log_manager::{METADATA_TOPIC, SCRUB_STATE};
 use crate::meta_properties::{META_PROPERTIES, MetaProperties};
 
@@ -39,7 +40,9 @@ pub(super) fn remove_if_orphaned(fs: &dyn Fs, dir: &Path) -> io::Result<()> {
     tracing::warn!(log_dir = %dir.display(), "log directory was emptied except for its hidden files; using it as a new disk");
     Location::within(dir).release(fs, dir)?;
     // The copy goes last, so that a crash repeats this.
-    for names in [&[LOG_STATE, CLEAN_SHUTDOWN, BOOT_ID, SCRUB_STATE, QUORUM_MEMBER][..], &[META_COPY]] {
+    for names in
+        [&[LOG_STATE, CLEAN_SHUTDOWN, BOOT_ID, SCRUB_STATE, LAST_RUN, QUORUM_MEMBER][..], &[META_COPY]]
+    {
         names.iter().try_for_each(|name| remove_if_exists(fs, &dir.join(name)))?;
         fs.sync_dir(dir)?;
     }
