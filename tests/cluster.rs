@@ -3,6 +3,7 @@
 mod brokers;
 mod chaos;
 mod decommission;
+mod defaults;
 mod deletions;
 mod dev;
 mod faults;

@@ -32,7 +32,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
     ("table-format", &["config", "model", "schema-formats", "units", "varint"]),
     ("storage", &["model", "platform", "timebase", "log-config", "supervisor"]),
     ("remote-store", &["model", "protocol", "storage", "supervisor", "transport"]),
-    ("metadata", &["balancer", "config-resource", "model", "protocol", "security", "tenancy"]),
+    ("metadata", &["balancer", "config-resource", "log-config", "model", "protocol", "security", "tenancy"]),
     ("security", &["model", "timebase"]),
     ("config", &["model", "config-resource", "log-config", "security"]),
     ("transport", &["model", "platform", "protocol", "security", "config", "supervisor"]),

@@ -39,5 +39,9 @@ if [ "$(property remote.log.storage.system.enable "$file")" = true ]; then
   export KAFKA_BROKER_SESSION_TIMEOUT_MS=500 KAFKA_BROKER_HEARTBEAT_INTERVAL_MS=100
 fi
 export KAFKA_OTTLA_REGISTRY_LISTENER=none
+# The tests rely on Kafka's defaults. The file's own values still take precedence.
+[ -n "$(property default.replication.factor "$file")" ] || export KAFKA_DEFAULT_REPLICATION_FACTOR=1
+[ -n "$(property min.insync.replicas "$file")" ] || export KAFKA_MIN_INSYNC_REPLICAS=1
+[ -n "$(property offsets.retention.minutes "$file")" ] || export KAFKA_OFFSETS_RETENTION_MINUTES=10080
 "$binary" storage format --config "$file" "${format[@]}"
 exec "$binary" serve --config "$file"

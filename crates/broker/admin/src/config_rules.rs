@@ -5,7 +5,7 @@ use std::sync::Arc;
 use config::{Config, DynamicBrokerConfigs, TlsConfig, TopicConfig, Value, broker_value, keys};
 use controller::{ConfigRules, TopicRules};
 use metadata::{BrokerImage, ConfigImage, ConfigResource, ConfigResourceKind, MetadataImage};
-use model::{ApiError, BrokerId, ErrorCode, clamp};
+use model::{ApiError, BrokerId, ErrorCode};
 use network::tls::ServerTls;
 use node::clock;
 use node::internal_topics::{self, schemas_topic};
@@ -24,9 +24,19 @@ impl KeyRules {
     }
 }
 
-/// Returns the effective values of the broker settings that topics inherit. Of several synonyms, it has the most specific.
+/// Returns the static settings that topics inherit, for a broker's registration. `min.insync.replicas` is among them only if it is set,
+/// because a value of 1 turns the automatic minimum off.
 #[must_use]
-pub fn inherited_settings(config: &Config, dynamic: &DynamicBrokerConfigs) -> ConfigImage {
+pub fn registered_settings(config: &Config) -> ConfigImage {
+    let mut settings = inherited_settings(config, &DynamicBrokerConfigs::default());
+    if !config.is_set(keys::MIN_INSYNC_REPLICAS) {
+        settings.set(keys::MIN_INSYNC_REPLICAS.name(), None);
+    }
+    settings
+}
+
+/// Returns the effective values of the broker settings that topics inherit. Of several synonyms, it has the most specific.
+fn inherited_settings(config: &Config, dynamic: &DynamicBrokerConfigs) -> ConfigImage {
     let none = ConfigImage::default();
     let topic = TopicConfig::new(config, dynamic, &none);
     let values = keys::topic_keys().filter_map(|key| Some((key.broker_key?, topic.value(key.name))));
@@ -129,7 +139,6 @@ impl ConfigRules for KeyRules {
         let overrides = image.configs(&ConfigResource::topic(topic)).unwrap_or(&none);
         let dynamic = image.dynamic_broker_configs(BrokerId(self.config.node_id()));
         let config = TopicConfig::new(&self.config, &dynamic, overrides);
-        let min_insync_replicas = config.int(keys::topic::MIN_INSYNC_REPLICAS);
         let is_tiered = config.value(keys::topic::REMOTE_STORAGE_ENABLE) == Value::Boolean(true);
         let delete_delay = keys::broker_key(keys::OTTLA_REMOTE_STORAGE_DELETE_DELAY_MS).filter(|_| is_tiered);
         let tiered_delete_delay_ms = match delete_delay.map(|key| broker_value(&self.config, &dynamic, key)) {
@@ -137,7 +146,7 @@ impl ConfigRules for KeyRules {
             _ => 0,
         };
         TopicRules {
-            min_insync_replicas: clamp::limit(min_insync_replicas),
+            min_insync_replicas: controller::min_isr_for_elections(image, overrides, config.min_isr()),
             // An unclean election here would lose other topics' records, so it is only ever manual.
             unclean_leader_election: topic != REMOTE_LOG_METADATA
                 && !schemas_topic::is_protected(image, topic)

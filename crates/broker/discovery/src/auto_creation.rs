@@ -21,10 +21,9 @@ pub(crate) async fn create_missing_topics(
 ) -> HashMap<Arc<str>, ErrorCode> {
     let node = &context.node;
     // This broker's settings take precedence over those of the controller, which may be another node.
-    let configured = |key: &config::Key<i32>| node.config.is_set(key).then(|| node.config.get_int(key));
-    let partitions = configured(keys::NUM_PARTITIONS).unwrap_or(-1);
-    let factor =
-        configured(keys::DEFAULT_REPLICATION_FACTOR).map(|_| node.config.default_replication_factor());
+    let is_set = node.config.is_set(keys::NUM_PARTITIONS);
+    let partitions = if is_set { node.config.get_int(keys::NUM_PARTITIONS) } else { -1 };
+    let factor = node.config.default_replication_factor();
     let topic = |name: &Arc<str>| match &**name {
         // With the defaults, retention would delete the schemas that a mirror writes.
         SCHEMAS => schemas_topic::new_topic(&node.image()),

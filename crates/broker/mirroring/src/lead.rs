@@ -10,8 +10,6 @@ use std::time::Duration;
 
 use client::Topics;
 use client::copy::TopicSettings;
-use config::keys;
-use controller::accepts_replicas;
 use metadata::{MirrorPhase, MirrorStep};
 use tokio::time::{Instant, sleep, timeout_at};
 
@@ -167,15 +165,14 @@ fn new_topic(
     settings: &TopicSettings,
 ) -> NewTopic {
     let (config, image) = (&running.node().config, running.node().image());
-    let brokers = image.brokers().filter(|broker| accepts_replicas(&image, broker)).count();
     let there = topic.partitions.iter().map(|partition| partition.replicas.len()).min().unwrap_or(1);
     let replicas =
-        there.max(config.get_size(keys::DEFAULT_REPLICATION_FACTOR)).min(brokers).clamp(1, i16::MAX as usize);
+        node::topics::at_least_default_factor(config, &image, i16::try_from(there).unwrap_or(i16::MAX));
     NewTopic {
         name: name.to_owned(),
         partitions: topic.partitions.len().min(i32::MAX as usize) as i32,
-        replication_factor: replicas as i16,
-        settings: Rules::new(config, &image).initial(name, settings, there, replicas),
+        replication_factor: node::topics::requested_factor(config, replicas),
+        settings: Rules::new(config, &image).initial(name, settings, there, model::clamp::limit(replicas)),
         state: state.clone(),
     }
 }

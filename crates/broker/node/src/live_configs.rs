@@ -122,6 +122,7 @@ impl TopicConfigs for LiveConfigs {
         if overrides.get(topic::OTTLA_ERASE_LAST_TOMBSTONE).is_none() {
             config.erases_last_tombstone = image.erases_last_tombstone_by_default();
         }
+        config.min_insync_replicas = image.min_isr(overrides, config.min_insync_replicas);
         config.tiered = config.tiered.filter(|_| may_be_tiered(topic));
         config.schema_validation =
             config.schema_validation.filter(|_| may_validate_schemas(&self.config, topic));
@@ -181,7 +182,12 @@ impl Brokers for LiveConfigs {
         image.broker(id).is_some_and(|broker| broker.is_active() && is_current(broker.epoch))
     }
 
-    fn directory_bars_from_isr(&self, partition: &PartitionImage, id: BrokerId, min_isr: usize) -> bool {
+    fn directory_bars_from_isr(
+        &self,
+        partition: &PartitionImage,
+        id: BrokerId,
+        min_isr: metadata::MinIsr,
+    ) -> bool {
         self.image.load().directory_bars_from_isr(partition, id, min_isr)
     }
 

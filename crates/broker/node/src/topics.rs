@@ -1,7 +1,7 @@
 //! Topic name validation, and the names and replication factor of internal topics.
 
 use config::{Config, keys};
-use controller::accepts_replicas;
+use controller::{accepts_replicas, automatic_replication_factor};
 use metadata::MetadataImage;
 
 /// Longest topic name, in bytes: with `-<partition>` and a suffix it must fit into a file name.
@@ -42,6 +42,22 @@ pub fn may_be_tiered(name: &str) -> bool {
 pub fn replication_factor(image: &MetadataImage, wanted: i16) -> i16 {
     let alive = image.brokers().filter(|broker| !broker.fenced && accepts_replicas(image, broker)).count();
     wanted.min(i16::try_from(alive.max(1)).unwrap_or(i16::MAX))
+}
+
+/// Returns the replication factor of a topic that a broker creates for its users: `wanted` or the default, whichever is higher, as far as
+/// there are brokers. Fenced brokers count, so that a restart at the wrong moment does not leave the topic with fewer replicas for good.
+#[must_use]
+pub fn at_least_default_factor(config: &Config, image: &MetadataImage, wanted: i16) -> i16 {
+    let brokers = image.brokers().filter(|broker| accepts_replicas(image, broker)).count();
+    let default = config.default_replication_factor().unwrap_or_else(|| automatic_replication_factor(image));
+    wanted.max(default).min(i16::try_from(brokers).unwrap_or(i16::MAX)).max(1)
+}
+
+/// Returns the factor with which to request `replicas`. One replica in a cluster of one broker is left to the default, so that it does not
+/// count as somebody's choice when the cluster grows.
+#[must_use]
+pub fn requested_factor(config: &Config, replicas: i16) -> i16 {
+    if replicas == 1 && config.default_replication_factor().is_none() { -1 } else { replicas }
 }
 
 /// Returns whether this node writes its audit log to the topic.

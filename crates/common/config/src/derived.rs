@@ -34,12 +34,13 @@ impl Config {
         }
     }
 
-    /// Returns `default.replication.factor`, which is an int although the protocol has 16 bits for it. A larger value
+    /// Returns `default.replication.factor` if it is set. It is an int although the protocol has 16 bits for it. A larger value
     /// remains more than any cluster can provide, so creating a topic with it fails.
     #[must_use]
-    pub fn default_replication_factor(&self) -> i16 {
+    pub fn default_replication_factor(&self) -> Option<i16> {
         let factor = self.get_int(keys::DEFAULT_REPLICATION_FACTOR);
-        i16::try_from(factor).unwrap_or(if factor < 0 { i16::MIN } else { i16::MAX })
+        let factor = i16::try_from(factor).unwrap_or(if factor < 0 { i16::MIN } else { i16::MAX });
+        self.is_set(keys::DEFAULT_REPLICATION_FACTOR).then_some(factor)
     }
 
     /// Returns whether `process.roles` contains `role`, which is `broker` or `controller`.

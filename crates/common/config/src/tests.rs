@@ -34,7 +34,7 @@ fn nan_is_refused_for_every_double() {
 fn an_oversized_default_replication_factor_does_not_become_a_small_one() {
     for (text, factor) in [("3", 3), ("65537", i16::MAX), ("-65535", i16::MIN)] {
         let config = Config::from_pairs(&[("default.replication.factor", text)]).unwrap();
-        assert_eq!(config.default_replication_factor(), factor);
+        assert_eq!(config.default_replication_factor(), Some(factor));
     }
 }
 

@@ -2,7 +2,7 @@
 
 use config_resource::ConfigImage;
 use log_config::{
-    CleanupPolicy, LogConfig, SchemaValidation, SubjectStrategy, TieredConfig, TopicCompression,
+    CleanupPolicy, LogConfig, MinIsr, SchemaValidation, SubjectStrategy, TieredConfig, TopicCompression,
 };
 use model::batch::TimestampType;
 use model::compression::Compression;
@@ -54,7 +54,7 @@ pub fn topic_log_config(
         file_delete_delay_ms: topic.long(topic::FILE_DELETE_DELAY_MS),
         preallocate: topic.boolean(topic::PREALLOCATE),
         producer_id_expiration_ms: topic.broker_long(keys::PRODUCER_ID_EXPIRATION_MS),
-        min_insync_replicas: topic.int(topic::MIN_INSYNC_REPLICAS),
+        min_insync_replicas: topic.min_isr(),
         verifies_transactions: topic.broker_value(keys::TRANSACTION_PARTITION_VERIFICATION_ENABLE)
             == Value::Boolean(true),
         tiered: topic.tiered(),
@@ -122,6 +122,12 @@ impl<'a> TopicConfig<'a> {
     #[must_use]
     pub fn int(&self, key: &TopicKey<i32>) -> i32 {
         i32::try_from(self.long(key)).unwrap_or(i32::MAX)
+    }
+
+    /// Returns `min.insync.replicas` as it is configured. The metadata decides whether the automatic minimum replaces it.
+    #[must_use]
+    pub fn min_isr(&self) -> MinIsr {
+        MinIsr::Fixed(model::clamp::limit(self.int(topic::MIN_INSYNC_REPLICAS)))
     }
 
     fn segment_bytes(&self) -> i32 {

@@ -2,8 +2,12 @@
 //!
 //! `config` computes these values and `storage` uses them. With the types here, neither depends on the other.
 
+mod min_isr;
+
 use model::{Compression, Millis, clamp};
 use std::sync::Arc;
+
+pub use min_isr::MinIsr;
 
 /// Log settings, with the names and defaults of Kafka's topic configuration (see `kafka-configs.sh`).
 #[derive(Clone, Debug, PartialEq)]
@@ -37,7 +41,7 @@ pub struct LogConfig {
     pub preallocate: bool,
     pub producer_id_expiration_ms: i64,
     /// Not used by the log itself, only by its owner.
-    pub min_insync_replicas: i32,
+    pub min_insync_replicas: MinIsr,
     /// Whether a transaction's first batch must be verified with its coordinator.
     pub verifies_transactions: bool,
     /// `None` if all records are on local disk.
@@ -180,7 +184,7 @@ impl Default for LogConfig {
             file_delete_delay_ms: 60_000,
             preallocate: false,
             producer_id_expiration_ms: DAY.0,
-            min_insync_replicas: 1,
+            min_insync_replicas: MinIsr::Fixed(1),
             verifies_transactions: true,
             tiered: None,
             schema_validation: None,

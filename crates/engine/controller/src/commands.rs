@@ -6,6 +6,7 @@ pub(crate) mod alter_configs;
 pub(crate) mod alter_partition;
 pub(crate) mod alter_scram_credentials;
 pub(crate) mod assign_replicas_to_dirs;
+pub(crate) mod automatic_min_isr;
 pub(crate) mod balance_leaders;
 mod broker_registration_change;
 pub(crate) mod change_delegation_token;

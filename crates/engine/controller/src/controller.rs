@@ -65,7 +65,8 @@ pub struct ControllerOptions {
     pub clock_steps: Arc<ClockSteps>,
     pub random: fn() -> u128,
     pub num_partitions: i32,
-    pub default_replication_factor: i16,
+    /// `None` if `default.replication.factor` is not set.
+    pub default_replication_factor: Option<i16>,
     pub config_rules: Arc<dyn ConfigRules>,
     pub duties: DutyOptions,
     pub token_lifetimes: TokenLifetimes,
@@ -101,6 +102,7 @@ pub struct Controller {
     observers: Observers,
     /// Whether this process has allocated a block of producer ids.
     has_issued_ids: AtomicBool,
+    early_topics: Mutex<early_topics::EarlyTopics>,
     pub measured: ControllerStats,
     log_survey: Mutex<LogSurvey>,
     started_at: Monotonic,
@@ -175,6 +177,7 @@ impl Controller {
             sessions: Mutex::new(None),
             observers: Observers::default(),
             has_issued_ids: AtomicBool::new(false),
+            early_topics: Mutex::default(),
             measured: ControllerStats::default(),
             log_survey: Mutex::default(),
         });
@@ -219,6 +222,9 @@ impl Controller {
         }
         let mut records = self.first_records.clone();
         records.push(metadata::cluster_defaults_record());
+        if !self.options.duties.is_min_isr_set {
+            records.push(metadata::MinIsrMode::Automatic.record());
+        }
         if image_with(image, &records).feature_level(ELIGIBLE_LEADER_REPLICAS_VERSION) > 0 {
             records.extend(alter_configs::one_min_insync_replicas(image, self.rules()));
         }
@@ -342,7 +348,11 @@ impl Controller {
             }
             decision
         });
-        decided.await.unwrap_or_else(|error| vec![Err(error); topics.len()])
+        let created = decided.await.unwrap_or_else(|error| vec![Err(error); topics.len()]);
+        if !validate_only {
+            self.note_early_topics(&topics, &created);
+        }
+        created
     }
 
     /// Deletes topics by id. The results are in the order of `topics`.
@@ -522,6 +532,7 @@ mod brokers;
 mod delegation_tokens;
 mod draining;
 mod duties;
+mod early_topics;
 mod elections;
 mod governance;
 mod log_dirs;

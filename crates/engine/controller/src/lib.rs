@@ -42,6 +42,7 @@ pub use commands::alter_configs::{ConfigChange, ConfigOperation};
 pub use commands::alter_partition::{IsrChange, IsrChanged};
 pub use commands::alter_scram_credentials::ScramAlteration;
 pub use commands::assign_replicas_to_dirs::DirectoryAssignment;
+pub use commands::automatic_min_isr::for_elections as min_isr_for_elections;
 pub use commands::change_delegation_token::TokenChange;
 pub use commands::change_node_state::NodeChange;
 pub use commands::create_delegation_token::{NewDelegationToken, TokenLifetimes};
@@ -70,7 +71,7 @@ pub use join_marker::{JOIN_MARKER, write_join_marker};
 pub use limits::ENTRIES_MAX;
 pub use log_survey::{RemoteEnd, with_log_start, with_remote_end};
 pub use measured::{ControllerStats, RecentDurations};
-pub use placement::accepts_replicas;
+pub use placement::{accepts_replicas, automatic_replication_factor};
 pub use published::ImagePublisher;
 pub use quorum::{
     BoxFuture, NoTransport, QuorumConnection, QuorumOptions, QuorumOrigin, QuorumTransport, QuorumUnreachable,

@@ -4,6 +4,17 @@ use balancer::{Broker, BrokerState, Placer};
 use metadata::{BrokerImage, MetadataImage};
 use model::{ApiError, BrokerId, ErrorCode};
 
+/// The replication factor of a new topic while `default.replication.factor` is not set, if there are enough brokers.
+pub(crate) const AUTOMATIC_REPLICAS_MAX: usize = 3;
+
+/// Returns the replication factor of a new topic while `default.replication.factor` is not set. Fenced brokers count, so that a restart at
+/// the wrong moment does not leave the topic with fewer replicas for good.
+#[must_use]
+pub fn automatic_replication_factor(image: &MetadataImage) -> i16 {
+    let brokers = image.brokers().filter(|broker| accepts_replicas(image, broker)).count();
+    i16::try_from(brokers.clamp(1, AUTOMATIC_REPLICAS_MAX)).unwrap_or(i16::MAX)
+}
+
 /// Returns the placer for one command.
 pub(crate) fn placer(image: &MetadataImage, random: fn() -> u128) -> Placer {
     let brokers = image.brokers().map(|broker| Broker {

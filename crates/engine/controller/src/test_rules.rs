@@ -1,6 +1,7 @@
 //! Rules for tests.
 
-use metadata::{BrokerImage, ConfigImage, ConfigResource, ConfigResourceKind, MetadataImage};
+use crate::commands::automatic_min_isr;
+use metadata::{BrokerImage, ConfigImage, ConfigResource, ConfigResourceKind, MetadataImage, MinIsr};
 use model::{ApiError, ErrorCode};
 
 use crate::{ConfigRules, TopicRules};
@@ -37,7 +38,8 @@ impl ConfigRules for TestRules {
         })
     }
     fn reserved_topics(&self) -> Vec<String> {
-        vec!["_schemas".to_owned()]
+        // The tests of internal topics call theirs `t`.
+        vec!["_schemas".to_owned(), "t".to_owned()]
     }
     fn is_list(&self, _: ConfigResourceKind, name: &str) -> bool {
         name == "list"
@@ -45,9 +47,12 @@ impl ConfigRules for TestRules {
     fn default_value(&self, _: &ConfigResource, name: &str) -> Option<String> {
         (name == "list").then(|| "x".to_owned())
     }
-    fn topic_rules(&self, _: &MetadataImage, topic: &str) -> TopicRules {
+    fn topic_rules(&self, image: &MetadataImage, topic: &str) -> TopicRules {
         TopicRules {
-            min_insync_replicas: if topic.contains("min2") { 2 } else { 1 },
+            min_insync_replicas: match topic {
+                _ if topic.contains("min2") => MinIsr::Fixed(2),
+                _ => automatic_min_isr::for_elections(image, &ConfigImage::default(), MinIsr::Fixed(1)),
+            },
             unclean_leader_election: topic.contains("unclean"),
             file_delete_delay_ms: if topic.contains("kept") { 1000 } else { 0 },
         }

@@ -22,7 +22,7 @@ pub use image::broker::{
     restored_incarnation_id, write_topic_defaults,
 };
 pub use image::client_quota::{QuotaEntity, QuotaValues};
-pub use image::cluster_defaults::cluster_defaults_record;
+pub use image::cluster_defaults::{MinIsrMode, cluster_defaults_record};
 pub use image::completeness::{Awaited, Completeness};
 pub use image::delegation_token::DelegationToken;
 pub use image::deleted_topic::{
@@ -45,6 +45,7 @@ pub use image::{
     ELIGIBLE_LEADER_REPLICAS_VERSION, GROUP_VERSION, METADATA_VERSION, MetadataImage, PRODUCER_ID_BLOCK_SIZE,
     SHARE_VERSION, STREAMS_VERSION, TRANSACTION_VERSION,
 };
+pub use log_config::MinIsr;
 pub use metadata_version::MetadataVersion;
 pub use record::{MetadataRecord, RecordError};
 pub use replay::ReplayError;

@@ -117,7 +117,12 @@ pub trait Brokers: Send + Sync + fmt::Debug {
     fn is_eligible(&self, id: BrokerId, epoch: BrokerEpoch) -> bool;
 
     /// Returns whether a full or replaced disk keeps the replica on broker `id` out of the partition's ISR.
-    fn directory_bars_from_isr(&self, _partition: &PartitionImage, _id: BrokerId, _min_isr: usize) -> bool {
+    fn directory_bars_from_isr(
+        &self,
+        _partition: &PartitionImage,
+        _id: BrokerId,
+        _min_isr: metadata::MinIsr,
+    ) -> bool {
         false
     }
 

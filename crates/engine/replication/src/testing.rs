@@ -49,7 +49,7 @@ impl Brokers for Cluster {
         id != FENCED
     }
 
-    fn directory_bars_from_isr(&self, partition: &PartitionImage, id: BrokerId, _: usize) -> bool {
+    fn directory_bars_from_isr(&self, partition: &PartitionImage, id: BrokerId, _: metadata::MinIsr) -> bool {
         partition.directory(id) == Some(STALLED_DIR)
     }
 }

@@ -215,10 +215,13 @@ impl Plan {
         if self.focus == Focus::Scale {
             all.insert("broker.rack".to_owned(), RACKS[node as usize % RACKS.len()].to_owned());
         }
+        // Three replicas need two without the setting.
+        if self.replicas() < 3 {
+            all.insert("min.insync.replicas".to_owned(), min_isr.clone());
+        }
         all.extend(settings(&[
             ("log.dirs", &self.log_dirs.join(",")),
             ("default.replication.factor", &replicas),
-            ("min.insync.replicas", &min_isr),
             ("transaction.state.log.min.isr", &min_isr),
             ("share.coordinator.state.topic.min.isr", &min_isr),
             ("auto.create.topics.enable", "false"),

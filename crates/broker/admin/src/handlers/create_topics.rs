@@ -14,7 +14,6 @@ use std::collections::{HashMap, HashSet};
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 
-use config::describe_topic;
 use controller::TenantRules;
 use controller::{CreatedTopic, NewTopic};
 use metadata::ConfigImage;
@@ -32,6 +31,7 @@ use security::acl::{Operation, ResourceType};
 use super::config_permissions::check_export;
 use super::mutation_quota::MutationQuota;
 use crate::config_rules::KeyRules;
+use crate::topic_description;
 
 pub(super) const VERSIONS: RangeInclusive<i16> = 0..=7;
 const STRICT_QUOTA_SINCE: i16 = 6;
@@ -175,7 +175,7 @@ fn answer(
             };
         }
     };
-    let configs = match describe_configs(context, topic, budget) {
+    let configs = match describe_configs(context, topic, created.replication_factor, budget) {
         Ok(configs) => configs,
         Err(error) => {
             return CreatableTopicResult {
@@ -200,17 +200,21 @@ fn answer(
 }
 
 /// Returns the configuration that the topic has, or would have.
-fn configs(context: &RequestContext, topic: &CreatableTopic) -> Vec<CreatableTopicConfigs> {
+fn configs(
+    context: &RequestContext,
+    topic: &CreatableTopic,
+    replication_factor: i16,
+) -> Vec<CreatableTopicConfigs> {
     let node = &context.node;
     let (image, rules) = (node.image(), KeyRules::of(node));
-    let dynamic = image.dynamic_broker_configs(node.node_id);
     let mut overrides = overrides(topic);
     for (name, value) in TenantRules::new(&image, &rules).defaults(&topic.name) {
         if overrides.get(name).is_none() {
             overrides.set(name, Some(value));
         }
     }
-    let described = describe_topic(&node.config, &dynamic, &overrides).into_iter();
+    let described =
+        topic_description::describe(node, &overrides, || model::clamp::limit(replication_factor)).into_iter();
     described
         .map(|config| CreatableTopicConfigs {
             // Echo the value as it was given, although `TRUE` and ` 1 ` are parsed as `true` and `1`.
@@ -228,12 +232,13 @@ fn configs(context: &RequestContext, topic: &CreatableTopic) -> Vec<CreatableTop
 fn describe_configs(
     context: &RequestContext,
     topic: &CreatableTopic,
+    replication_factor: i16,
     budget: &mut ResponseBudget<'_>,
 ) -> Result<Vec<CreatableTopicConfigs>, ErrorCode> {
     if !context.may_quietly(Operation::DescribeConfigs, ResourceType::Topic, &topic.name) {
         return Err(ErrorCode::TopicAuthorizationFailed);
     }
-    let configs = configs(context, topic);
+    let configs = configs(context, topic, replication_factor);
     let text_bytes =
         |config: &CreatableTopicConfigs| config.name.len() + config.value.as_deref().map_or(0, str::len);
     let bytes = configs.iter().map(|config| size_of_val(config) + 2 * text_bytes(config));

@@ -7,10 +7,11 @@ use std::collections::{HashSet, VecDeque};
 use std::ops::RangeInclusive;
 use std::rc::Rc;
 
+use crate::topic_description;
 use config::keys::topic::{OTTLA_ERASE_LAST_TOMBSTONE, OTTLA_IMPORT_SOURCE_TOPIC_ID};
 use config::{
     ConfigKey, ConfigSource, DescribedConfig, describe_broker, describe_client_metrics,
-    describe_default_broker, describe_group, describe_topic, describe_unset, keys,
+    describe_default_broker, describe_group, describe_unset, keys,
 };
 use indexmap::IndexMap;
 use logging::log_levels;
@@ -199,7 +200,11 @@ fn describe(
     let node = &context.node;
     let dynamic = node.image().dynamic_broker_configs(node.node_id);
     match kind {
-        ConfigResourceKind::Topic => Ok(describe_topic(&node.config, &dynamic, overrides)),
+        ConfigResourceKind::Topic => Ok(topic_description::describe(node, overrides, || {
+            let image = node.image();
+            let partitions = image.topic(name).into_iter().flat_map(|topic| &topic.partitions);
+            partitions.map(|partition| partition.replication_factor()).min().unwrap_or(1)
+        })),
         ConfigResourceKind::Broker if name.is_empty() => Ok(describe_default_broker(&dynamic)),
         ConfigResourceKind::Broker => {
             check_broker(context, name, " or empty string,")?;

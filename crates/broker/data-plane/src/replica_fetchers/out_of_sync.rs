@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use findings::{Finding, checks};
 use metadata::{MetadataImage, PartitionImage};
-use model::{BrokerEpoch, BrokerId, TopicPartition, Uuid, clamp};
+use model::{BrokerEpoch, BrokerId, TopicPartition, Uuid};
 use replication::Partition;
 use replication::fetcher::PartitionKey;
 
@@ -95,7 +95,7 @@ impl ReplicaFetchers {
                 let Some(partition) = local.partition(index) else { continue };
                 let Some((leader, _)) = partition.followed_leader() else { continue };
                 let key = (topic.id, index);
-                let min_isr = clamp::limit(local.config().min_insync_replicas);
+                let min_isr = local.config().min_insync_replicas;
                 let reason = self.fetch_problem(key, leader).unwrap_or_else(|| {
                     if !self.replicas.host().brokers.is_eligible(me, BrokerEpoch(-1)) {
                         Reason::BrokerIneligible

@@ -14,7 +14,6 @@ use std::time::Duration;
 
 use config::keys;
 use metadata::{MetadataImage, NodeState, TopicImage};
-use model::clamp;
 use network::file_work;
 use node::Node;
 use node::newest_image::synchronize;
@@ -104,7 +103,7 @@ async fn safe_to_stop(node: &Arc<Node>, peers: &Peers) -> Result<Verdict, Messag
         let image = node.live.applied_image();
         let min_isr = |topic: &TopicImage| {
             let config = node.replicas.topic_by_id(topic.id).map(|topic| topic.config());
-            config.map_or(1, |config| clamp::limit(config.min_insync_replicas))
+            config.map_or(metadata::MinIsr::Fixed(1), |config| config.min_insync_replicas)
         };
         let mut verdict = partitions::safe_to_stop(&image, node.node_id, &cut_off, min_isr);
         if is_voter {

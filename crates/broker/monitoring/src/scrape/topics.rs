@@ -5,10 +5,10 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use config::{DynamicBrokerConfigs, TopicConfig, keys};
-use metadata::{ConfigImage, ConfigResource, MetadataImage, PartitionImage, TopicImage};
+use metadata::{ConfigImage, ConfigResource, MetadataImage, MinIsr, PartitionImage, TopicImage};
 use metric_catalog::catalog::{self, Metric};
 use metric_catalog::families::Families;
-use model::{BrokerId, TopicPartition, clamp};
+use model::{BrokerId, TopicPartition};
 use node::Node;
 use replication::counters::Traffic;
 use replication::{LogSize, PartitionStatus};
@@ -109,11 +109,10 @@ fn min_insync_replicas(
     image: &MetadataImage,
     dynamic: &DynamicBrokerConfigs,
     topic: &str,
-) -> usize {
+) -> MinIsr {
     let none = ConfigImage::default();
     let overrides = image.configs(&ConfigResource::topic(topic)).unwrap_or(&none);
-    let min_isr = TopicConfig::new(&node.config, dynamic, overrides).int(keys::topic::MIN_INSYNC_REPLICAS);
-    clamp::limit(min_isr)
+    image.min_isr(overrides, TopicConfig::new(&node.config, dynamic, overrides).min_isr())
 }
 
 #[derive(Default)]
@@ -175,7 +174,7 @@ fn collect_traffic(node: &Node, memory: &mut ScrapeState, now: Monotonic, famili
 /// Collects the metrics that only a partition's leader reports.
 fn collect_led(
     labels: &[&str; 2],
-    min_isr: usize,
+    min_isr: MinIsr,
     partition: &PartitionImage,
     status: &PartitionStatus,
     families: &mut Families,
@@ -213,7 +212,7 @@ struct Sums {
 }
 
 impl Sums {
-    fn add(&mut self, node_id: BrokerId, min_isr: usize, partition: &PartitionImage, is_online: bool) {
+    fn add(&mut self, node_id: BrokerId, min_isr: MinIsr, partition: &PartitionImage, is_online: bool) {
         self.partitions += 1;
         self.offline += usize::from(!is_online);
         self.moving_here += usize::from(partition.adding.contains(&node_id));
@@ -251,7 +250,7 @@ fn a_replica_that_a_move_adds_does_not_make_its_partition_under_replicated() {
         let partition =
             PartitionImage { replicas, adding, isr, leader: Some(one), ..PartitionImage::default() };
         let mut sums = Sums::default();
-        sums.add(one, 1, &partition, true);
+        sums.add(one, MinIsr::Fixed(1), &partition, true);
         assert_eq!(sums.under_replicated, under_replicated);
     }
 }

@@ -46,6 +46,7 @@ pub(super) fn controller_options(
             ),
             elections_max: config.get_size(keys::OTTLA_CONTROLLER_BATCH_PARTITIONS),
             internal_topics: internal_topics(config),
+            is_min_isr_set: config.is_set(keys::MIN_INSYNC_REPLICAS),
         },
         token_lifetimes: TokenLifetimes {
             max_ms: config.get_long(keys::DELEGATION_TOKEN_MAX_LIFETIME_MS),

@@ -41,6 +41,7 @@ pub(super) async fn join(
     };
     // Until then, a restart must find the directories marked as copies again.
     controller.vote_regained().await;
+    let retention_time = run_blocking(|| node::retention_time::RetentionTime::resume(&log_manager));
     run_blocking(|| log_manager.clear_restored());
     controller.go_live();
     log_manager.check_duplicates()?;
@@ -52,6 +53,8 @@ pub(super) async fn join(
         config,
         authorization: components.authorization,
         end_offsets: EndOffsets::new(&live, &replicas),
+        retention_time,
+        restored_logs: node::restored_logs::RestoredLogs::default(),
         live,
         log_manager,
         replicas,
@@ -101,10 +104,7 @@ fn registration(config: &Config, listeners: &[BoundSocket], log_manager: &LogMan
         // The broker shares the controller's metadata, so it need not catch up first.
         is_fenced: false,
         // The controller applies the dynamic settings to these values itself.
-        topic_defaults: admin::config_rules::inherited_settings(
-            config,
-            &config::DynamicBrokerConfigs::default(),
-        ),
+        topic_defaults: admin::config_rules::registered_settings(config),
         flush_messages: Some(
             config.get_dynamic_long(
                 &config::DynamicBrokerConfigs::default(),

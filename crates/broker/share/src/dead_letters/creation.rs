@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use config::keys::{self, topic};
-use controller::{NewTopic, accepts_replicas};
+use controller::NewTopic;
 use metadata::MetadataImage;
 use model::ErrorCode;
 use node::controller_channel::ControllerChannel;
@@ -93,12 +93,9 @@ impl TopicCreator {
             set(topic::MESSAGE_TIMESTAMP_TYPE, "CreateTime"),
         ];
         let config = &self.live.config;
-        let wanted = config
-            .get_short(keys::SHARE_COORDINATOR_STATE_TOPIC_REPLICATION_FACTOR)
-            .max(config.default_replication_factor());
-        // Fenced brokers count: a restart at the wrong moment must not leave the topic with fewer replicas for good.
-        let brokers = image.brokers().filter(|broker| accepts_replicas(image, broker)).count();
-        let replication_factor = wanted.min(i16::try_from(brokers.max(1)).unwrap_or(i16::MAX));
+        let wanted = config.get_short(keys::SHARE_COORDINATOR_STATE_TOPIC_REPLICATION_FACTOR);
+        let replicas = node::topics::at_least_default_factor(config, image, wanted);
+        let replication_factor = node::topics::requested_factor(config, replicas);
         NewTopic { replication_factor, configs, ..NewTopic::with_defaults(name.into()) }
     }
 }

@@ -83,7 +83,7 @@ config_keys! {
     /// Whether a missing topic is created when a client requests it.
     AUTO_CREATE_TOPICS_ENABLE = "auto.create.topics.enable", boolean().default("true").high();
     /// Number of replicas that must have a record before an acks=all write is acknowledged and consumers can
-    /// read it.
+    /// read it. Unless it is set, a partition with three or more replicas needs two.
     MIN_INSYNC_REPLICAS = "min.insync.replicas",
         int().default("1").at_least(1).cluster_wide().high();
     /// Whether a record's timestamp is the producer's (CreateTime) or the time of the append

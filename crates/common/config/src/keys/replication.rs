@@ -9,7 +9,8 @@ config_keys! {
     /// Socket timeout of the channel to the controller.
     CONTROLLER_SOCKET_TIMEOUT_MS = "controller.socket.timeout.ms",
         int().default("30000").medium().no_effect();
-    /// Default replication factor for new topics.
+    /// Default replication factor for new topics. Unless it is set, they get one replica per broker, up to
+    /// three.
     DEFAULT_REPLICATION_FACTOR = "default.replication.factor", int().default("1").medium();
     /// A follower that has not caught up for this long is removed from the ISR.
     REPLICA_LAG_TIME_MAX_MS = "replica.lag.time.max.ms", long().default("30000").high();

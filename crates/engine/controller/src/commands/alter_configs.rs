@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use metadata::{
     ConfigResource, ConfigResourceKind, ELIGIBLE_LEADER_REPLICAS_VERSION, METADATA_VERSION, MetadataImage,
-    MetadataRecord, MetadataVersion,
+    MetadataRecord, MetadataVersion, MinIsrMode,
 };
 use model::{ApiError, BrokerId, ErrorCode};
 use protocol::records::metadata::config_record::ConfigRecord;
@@ -72,7 +72,7 @@ pub(crate) fn incremental(
             None => new.remove(name),
         };
     }
-    finish(nodes.image, resource, &old, &new, rules)
+    finish(nodes.image, resource, changes, [&old, &new], rules)
 }
 
 /// Replaces all settings with the given ones.
@@ -90,7 +90,7 @@ pub(crate) fn replace(
             new.insert(change.name.clone(), value.clone());
         }
     }
-    finish(nodes.image, resource, &old, &new, rules)
+    finish(nodes.image, resource, changes, [&old, &new], rules)
 }
 
 /// Returns the records that remove all settings of a resource.
@@ -170,8 +170,8 @@ fn changed_list(
 fn finish(
     image: &MetadataImage,
     resource: &ConfigResource,
-    old: &Settings,
-    new: &Settings,
+    changes: &[ConfigChange],
+    [old, new]: [&Settings; 2],
     rules: &dyn ConfigRules,
 ) -> Result<Vec<MetadataRecord>, ApiError> {
     // Another release may have stored a setting that is invalid now, such as a key that Kafka 4.0 removed. It must not block other changes.
@@ -188,7 +188,26 @@ fn finish(
     check_cordons(image, resource, old, new)?;
     let removed = old.keys().filter(|name| !new.contains_key(*name)).map(|name| record(resource, name, None));
     let set = new.iter().filter(|(name, value)| old.get(*name) != Some(value));
-    Ok(removed.chain(set.map(|(name, value)| record(resource, name, Some(value)))).collect())
+    let mut records: Vec<_> =
+        removed.chain(set.map(|(name, value)| record(resource, name, Some(value)))).collect();
+    if *resource == ConfigResource::default_broker() {
+        records.extend(min_isr_mode_after(image, changes, new).map(MinIsrMode::record));
+    }
+    Ok(records)
+}
+
+/// Returns the new mode, if these cluster-wide settings change it. An operator's 1 must be told from the one that was stored unasked.
+fn min_isr_mode_after(image: &MetadataImage, changes: &[ConfigChange], new: &Settings) -> Option<MinIsrMode> {
+    let is_named = changes.iter().any(|change| change.name == MIN_INSYNC_REPLICAS);
+    let is_now_one = new.get(MIN_INSYNC_REPLICAS).is_some_and(|value| is_one(value));
+    match image.min_isr_mode() {
+        MinIsrMode::Explicit => (!is_now_one).then_some(MinIsrMode::Plain),
+        MinIsrMode::Plain | MinIsrMode::Automatic => (is_named && is_now_one).then_some(MinIsrMode::Explicit),
+    }
+}
+
+pub(super) fn is_one(text: &str) -> bool {
+    text.trim().parse() == Ok(1)
 }
 
 pub(super) const MIN_INSYNC_REPLICAS: &str = "min.insync.replicas";
@@ -245,7 +264,7 @@ pub(crate) fn one_min_insync_replicas(image: &MetadataImage, rules: &dyn ConfigR
     let cluster = ConfigResource::default_broker();
     if image.configs(&cluster).and_then(|configs| configs.get(MIN_INSYNC_REPLICAS)).is_none() {
         // The value for a topic without overrides.
-        let value = rules.topic_rules(image, "").min_insync_replicas.to_string();
+        let value = rules.topic_rules(image, "").min_insync_replicas.for_factor(1).to_string();
         records.push(record(&cluster, MIN_INSYNC_REPLICAS, Some(&value)));
     }
     records

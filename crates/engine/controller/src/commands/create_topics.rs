@@ -15,7 +15,7 @@ use super::alter_configs;
 use crate::config_rules::ConfigRules;
 use crate::decision::Decision;
 use crate::partition_change::default_directory;
-use crate::placement::{check_not_cordoned, check_replication_factor, placer};
+use crate::placement::{automatic_replication_factor, check_not_cordoned, check_replication_factor, placer};
 use crate::tenant_rules::TenantRules;
 
 /// A topic to create. Its name has already been validated.
@@ -55,6 +55,16 @@ impl NewTopic {
     }
 }
 
+/// Returns the [`automatic_replication_factor`], or the highest lower one that the topic's tenant allows.
+pub(crate) fn automatic_factor_of(image: &MetadataImage, topic: &str) -> i16 {
+    let policy = Policy::of(image.tenants(), topic);
+    let automatic = automatic_replication_factor(image);
+    (1..=automatic)
+        .rev()
+        .find(|count| policy.check(REPLICAS, &count.to_string()).is_ok())
+        .unwrap_or(automatic)
+}
+
 /// The result of creating or validating a [`NewTopic`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CreatedTopic {
@@ -67,7 +77,8 @@ pub struct CreatedTopic {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Defaults {
     pub(crate) num_partitions: i32,
-    pub(crate) replication_factor: i16,
+    /// `None` if it is not set.
+    pub(crate) replication_factor: Option<i16>,
 }
 
 pub(crate) fn decide(
@@ -189,10 +200,25 @@ impl TopicBuilder<'_, '_> {
                 .first()
                 .map_or(0, |first| i16::try_from(first.len()).unwrap_or(i16::MAX)),
         };
-        let partitions =
-            (0..).zip(&replicas).map(|(index, list)| partition_record(self.image, id, index, list));
-        records.extend(partitions);
+        let asks_for_one = created.replication_factor == 1 && self.is_factor_chosen(topic);
+        for (index, list) in (0..).zip(&replicas) {
+            let mut record = partition_record(self.image, id, index, list);
+            if asks_for_one && let MetadataRecord::Partition(record) = &mut record {
+                record.unknown_tags.mark(protocol::tags::PLACED_BY_OPERATOR);
+            }
+            records.push(record);
+        }
         Ok((records, created))
+    }
+
+    /// Returns whether a client, a setting or a tenant's rule has chosen the replication factor. Brokers create their own topics with as many replicas as
+    /// the cluster allows, which is no choice.
+    fn is_factor_chosen(&self, topic: &NewTopic) -> bool {
+        let is_given = topic.replication_factor != -1
+            || !topic.assignments.is_empty()
+            || self.defaults.replication_factor.is_some()
+            || automatic_replication_factor(self.image) > 1;
+        is_given && !self.rules.reserved_topics().iter().any(|name| **name == *topic.name)
     }
 
     /// Returns a random, unused topic id whose text form does not begin with a hyphen.
@@ -207,8 +233,10 @@ impl TopicBuilder<'_, '_> {
     }
 
     fn place(&mut self, topic: &NewTopic) -> Result<Vec<Vec<BrokerId>>, ApiError> {
+        let default =
+            self.defaults.replication_factor.unwrap_or_else(|| automatic_factor_of(self.image, &topic.name));
         let factor = match topic.replication_factor {
-            -1 if self.defaults.replication_factor > 0 => self.defaults.replication_factor,
+            -1 if default > 0 => default,
             // As in Kafka, a node starts with such a default.
             -1 => {
                 let message =

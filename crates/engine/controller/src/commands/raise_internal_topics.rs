@@ -1,6 +1,8 @@
 //! Gives internal topics the replicas and the `min.insync.replicas` that they could not have when they were created, because
 //! there were too few brokers. Partitions that an operator has reassigned stay as they are.
 
+use std::cell::LazyCell;
+
 use balancer::{BrokerState, Partition};
 use metadata::{ConfigResource, MetadataImage, MetadataRecord, PartitionImage, TopicImage};
 use model::{BrokerId, clamp};
@@ -27,18 +29,30 @@ pub(crate) fn decide(
     wanted: &[InternalTopic],
     random: fn() -> u128,
 ) -> Decision<usize> {
+    let wanted =
+        wanted.iter().filter_map(|it| Some((&**image.topic(it.name)?, clamp::limit(it.replication_factor))));
+    add_replicas(image, rules, wanted, random)
+}
+
+/// Like [`decide`], for any topics with their replication factors.
+pub(crate) fn add_replicas<'a>(
+    image: &MetadataImage,
+    rules: &dyn ConfigRules,
+    wanted: impl Iterator<Item = (&'a TopicImage, usize)>,
+    random: fn() -> u128,
+) -> Decision<usize> {
     let mut records: Vec<MetadataRecord> = Vec::new();
+    let mut placer = LazyCell::new(|| placer(image, random));
     let fit = image.brokers().filter(|broker| image.broker_state(broker.id) == BrokerState::Active).count();
-    for InternalTopic { name, replication_factor: factor, .. } in wanted {
-        let Some(topic) = image.topic(name) else { continue };
-        let factor = clamp::limit(*factor).min(fit);
+    for (topic, factor) in wanted {
+        let factor = factor.min(fit);
         let lacks = |partition: &PartitionImage| {
             !partition.is_moving() && !partition.is_placed_by_operator && partition.replicas.len() < factor
         };
         if !topic.partitions.iter().any(|partition| lacks(partition)) {
             continue;
         }
-        let (mut placer, topic_rules) = (placer(image, random), rules.topic_rules(image, name));
+        let topic_rules = rules.topic_rules(image, &topic.name);
         placer.topic(&topic.replica_counts());
         for (index, partition) in (0i32..).zip(&topic.partitions).filter(|(_, partition)| lacks(partition)) {
             let replicas = placer

@@ -1,5 +1,6 @@
 mod acls;
 mod brokers;
+mod defaults;
 mod disks;
 mod elections;
 mod isr;
@@ -62,7 +63,7 @@ impl World {
     }
 
     fn create(&mut self, topic: NewTopic) -> Result<CreatedTopic, ApiError> {
-        let defaults = Defaults { num_partitions: 2, replication_factor: 1 };
+        let defaults = Defaults { num_partitions: 2, replication_factor: Some(1) };
         self.run(|image| create_topics::decide(image, &[topic], defaults, &TestRules, rand::random)).remove(0)
     }
 
@@ -113,7 +114,7 @@ fn assigned(assignments: &[(i32, &[i32])]) -> NewTopic {
 fn a_default_replication_factor_below_one_creates_no_topic() {
     let world = World::with_brokers(&[None]);
     for replication_factor in [0, -1] {
-        let defaults = Defaults { num_partitions: 1, replication_factor };
+        let defaults = Defaults { num_partitions: 1, replication_factor: Some(replication_factor) };
         let topics = [NewTopic::with_defaults("t".into())];
         let decision = create_topics::decide(&world.image, &topics, defaults, &TestRules, rand::random);
         assert!(decision.records.is_empty());

@@ -5,12 +5,13 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use metadata::MetadataImage;
+use metadata::{MetadataImage, MinIsr, MinIsrMode};
 use model::{ApiError, BrokerId, ErrorCode, clamp};
 
 use super::{Controller, UNDELETE_STEP_DELAY_MS};
 use crate::commands::{
-    balance_leaders, change_node_state, fence_brokers, raise_internal_topics, undelete_topic,
+    automatic_min_isr, balance_leaders, change_node_state, fence_brokers, raise_internal_topics,
+    undelete_topic,
 };
 
 /// Intervals and settings of the background tasks.
@@ -26,6 +27,8 @@ pub struct DutyOptions {
     pub expired_tokens_check_interval: Duration,
     /// Target replication of the internal topics, applied once there are enough brokers.
     pub internal_topics: Vec<raise_internal_topics::InternalTopic>,
+    /// Whether this node's file sets `min.insync.replicas`.
+    pub is_min_isr_set: bool,
 }
 
 /// Upper bound on the check interval, which is otherwise a tenth of the session timeout. An expired session
@@ -94,7 +97,31 @@ impl Controller {
                     raise_internal_topics::decide(image, self.rules(), wanted, random)
                 });
                 report("adding replicas to partitions of internal topics", raised.await);
+                let completed = self.complete_early_topics().await;
+                report("adding replicas to topics that were created while brokers were starting", completed);
+                self.update_min_isr_mode().await;
             }
+        }
+    }
+
+    async fn update_min_isr_mode(&self) {
+        let image = self.image();
+        let own_value = self.rules().topic_rules(&MetadataImage::default(), "").min_insync_replicas;
+        let is_one_here = self.options.duties.is_min_isr_set && own_value == MinIsr::Fixed(1);
+        // A cluster without brokers has yet to get its first records.
+        if image.brokers().next().is_none() || automatic_min_isr::due_mode(&image, is_one_here).is_none() {
+            return;
+        }
+        match self.urgent_command(|image| automatic_min_isr::decide(image, self.rules(), is_one_here)).await {
+            Ok(Some(MinIsrMode::Automatic)) => tracing::info!(
+                "min.insync.replicas is not set, so partitions with three or more replicas now need two in sync"
+            ),
+            Ok(Some(_)) => tracing::info!(
+                "min.insync.replicas no longer depends on the number of replicas: it is set, or a broker runs an earlier release"
+            ),
+            Ok(None) => {}
+            Err(error) if error.code == ErrorCode::NotController => {}
+            Err(error) => tracing::warn!(%error, "failed to change the default of min.insync.replicas"),
         }
     }
 
@@ -177,7 +204,7 @@ fn report(what: &str, done: Result<usize, ApiError>) {
         Ok(0) => {}
         Ok(partitions) => tracing::info!(partitions, "{what}"),
         Err(error) if error.code == ErrorCode::NotController => {}
-        Err(error) => tracing::warn!(%error, "failed to elect leaders"),
+        Err(error) => tracing::warn!(%error, task = what, "failed to change partitions"),
     }
 }
 

@@ -80,6 +80,7 @@ impl Controller {
             ordinary_queue: Semaphore::new(1),
             sessions: Mutex::new(None),
             observers: Observers::default(),
+            early_topics: Mutex::default(),
             has_issued_ids: false.into(),
             measured: ControllerStats::default(),
             log_survey: Mutex::default(),

@@ -8,8 +8,11 @@ use protocol::records::metadata::topic_record::TopicRecord;
 use super::*;
 
 const TOPIC: Uuid = Uuid([7; 16]);
-const RULES: TopicRules =
-    TopicRules { min_insync_replicas: 1, unclean_leader_election: false, file_delete_delay_ms: 0 };
+const RULES: TopicRules = TopicRules {
+    min_insync_replicas: metadata::MinIsr::Fixed(1),
+    unclean_leader_election: false,
+    file_delete_delay_ms: 0,
+};
 
 /// Three brokers that are up, and one partition on all of them that is led by the first.
 fn image() -> MetadataImage {

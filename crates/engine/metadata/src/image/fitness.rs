@@ -5,6 +5,7 @@
 //! broker's heartbeat and of its registration records, which Apache Kafka and older releases ignore.
 
 use balancer::BrokerState;
+use log_config::MinIsr;
 use model::{BrokerId, Uuid};
 
 use super::MetadataImage;
@@ -52,8 +53,9 @@ impl MetadataImage {
     ///
     /// If too few members have free space, removing it would not restore writes and would cost redundancy, so it may stay.
     #[must_use]
-    pub fn excludes_full_replica(&self, partition: &PartitionImage, id: BrokerId, min_isr: usize) -> bool {
+    pub fn excludes_full_replica(&self, partition: &PartitionImage, id: BrokerId, min_isr: MinIsr) -> bool {
         let with_space = partition.isr.iter().filter(|member| !self.is_replica_full(partition, **member));
-        self.is_replica_full(partition, id) && with_space.count() >= min_isr.max(1)
+        self.is_replica_full(partition, id)
+            && with_space.count() >= min_isr.for_factor(partition.replication_factor())
     }
 }

@@ -1,5 +1,6 @@
 //! Conditions of a replica's log directory that keep it from joining the ISR. The leader and the controller apply the same rule.
 
+use log_config::MinIsr;
 use model::{BrokerId, Uuid};
 
 use super::MetadataImage;
@@ -20,7 +21,7 @@ impl MetadataImage {
     /// restart would look like the loss of its log, so it would count towards `min_isr` without adding redundancy. The same holds for a
     /// replica whose log is reported as lost. As the last member of the ISR, it would also keep the eligible replicas from being elected.
     #[must_use]
-    pub fn directory_bars_from_isr(&self, partition: &PartitionImage, id: BrokerId, min_isr: usize) -> bool {
+    pub fn directory_bars_from_isr(&self, partition: &PartitionImage, id: BrokerId, min_isr: MinIsr) -> bool {
         partition.directory(id) == Some(Uuid::LOST_DIR)
             || self.is_directory_missing(partition, id)
             || self.excludes_full_replica(partition, id, min_isr)

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use log_config::MinIsr;
 use model::{BrokerId, LeaderEpoch, Uuid, clamp};
 use protocol::records::metadata::partition_change_record::PartitionChangeRecord;
 use protocol::records::metadata::partition_record::PartitionRecord;
@@ -94,8 +95,9 @@ const NO_LEADER_CHANGE: i32 = -2;
 ///
 /// The leader stops committing below this size, and the controller relies on that to track eligible leader replicas.
 #[must_use]
-pub fn effective_min_isr(configured: usize, replicas: &[BrokerId], adding: &[BrokerId]) -> usize {
-    configured.min(replicas.len().saturating_sub(adding.len())).max(1)
+pub fn effective_min_isr(configured: MinIsr, replicas: &[BrokerId], adding: &[BrokerId]) -> usize {
+    let factor = replicas.len().saturating_sub(adding.len());
+    configured.for_factor(factor).min(factor).max(1)
 }
 
 impl PartitionImage {
@@ -124,7 +126,7 @@ impl PartitionImage {
 
     /// Returns the [`effective_min_isr`] of this partition.
     #[must_use]
-    pub fn effective_min_isr(&self, configured: usize) -> usize {
+    pub fn effective_min_isr(&self, configured: MinIsr) -> usize {
         effective_min_isr(configured, &self.replicas, &self.adding)
     }
 

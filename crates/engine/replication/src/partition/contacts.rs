@@ -100,8 +100,7 @@ impl Partition {
         let brokers = &self.host.brokers;
         // A follower whose disk hangs stops fetching this partition, although its broker is in contact.
         let may_join = |id, epoch| {
-            brokers.is_eligible(id, epoch)
-                && !brokers.directory_bars_from_isr(&image, id, usize::try_from(min_isr).unwrap_or(1))
+            brokers.is_eligible(id, epoch) && !brokers.directory_bars_from_isr(&image, id, min_isr)
         };
         let was_proposed = leader.isr().is_change_proposed();
         let effects = leader.check_contacts(contacts, may_join);

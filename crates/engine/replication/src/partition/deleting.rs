@@ -181,7 +181,10 @@ mod tests {
     #[test]
     fn deletion_waits_for_the_minimum_number_of_replicas() {
         let partition = trimmed(FENCED, Vec::new());
-        partition.settings.config.store(LogConfig { min_insync_replicas: 2, ..LogConfig::default() });
+        partition
+            .settings
+            .config
+            .store(LogConfig { min_insync_replicas: metadata::MinIsr::Fixed(2), ..LogConfig::default() });
         assert_eq!(partition.low_watermark(), Some(Offset::NONE));
     }
 

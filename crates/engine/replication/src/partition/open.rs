@@ -146,10 +146,9 @@ impl Partition {
     }
 
     pub(super) fn leader_config(&self, state: &State) -> LeaderConfig {
-        let configured = usize::try_from(state.config.min_insync_replicas).unwrap_or(1);
         LeaderConfig {
             flush_messages: state.config.flush_messages,
-            min_insync_replicas: state.image.effective_min_isr(configured),
+            min_insync_replicas: state.image.effective_min_isr(state.config.min_insync_replicas),
             lag_time_max_ms: self.host.lag_time_max_ms,
         }
     }

@@ -79,7 +79,7 @@ impl Partition {
         now: Millis,
     ) -> Result<PartitionRead, PartitionError> {
         let mut state = self.leading(request.current_leader_epoch, now)?;
-        let min_isr = usize::try_from(state.config.min_insync_replicas).unwrap_or(1);
+        let min_isr = state.config.min_insync_replicas;
         let is_excluded = !state.image.isr.contains(&replica.id)
             && self.host.brokers.directory_bars_from_isr(&state.image, replica.id, min_isr);
         let throttles = self.settings.throttles.load();

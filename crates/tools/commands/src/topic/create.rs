@@ -18,7 +18,7 @@ pub(crate) struct CreateArgs {
     /// Number of partitions [default: the brokers' num.partitions]
     #[arg(short = 'n', long, value_name = "COUNT")]
     partitions: Option<i32>,
-    /// The replication factor [default: the brokers' default.replication.factor]
+    /// The replication factor [default: one per broker up to 3, or default.replication.factor]
     #[arg(short, long, value_name = "COUNT", alias = "replication-factor")]
     replicas: Option<i16>,
     /// A topic configuration setting, such as retention.ms=7d or segment.bytes=1GiB; repeatable

@@ -78,7 +78,7 @@ pub(super) fn safe_to_stop(
     image: &MetadataImage,
     me: BrokerId,
     cut_off: &BTreeSet<BrokerId>,
-    min_isr: impl Fn(&TopicImage) -> usize,
+    min_isr: impl Fn(&TopicImage) -> metadata::MinIsr,
 ) -> Verdict {
     let (mut endangered, mut unavoidable) = (Tally::default(), Tally::default());
     let is_active = |id: &&BrokerId| {
@@ -180,7 +180,9 @@ mod tests {
     #[test]
     fn stopping_is_safe_if_the_minimum_isr_remains_or_never_could() {
         let check = |replicas, isr, adding, min_isr: usize| {
-            outcome(&safe_to_stop(&image(replicas, isr, adding, 1), ME, &BTreeSet::new(), |_| min_isr))
+            outcome(&safe_to_stop(&image(replicas, isr, adding, 1), ME, &BTreeSet::new(), |_| {
+                metadata::MinIsr::Fixed(min_isr)
+            }))
         };
         assert_eq!(check(&[1, 2, 3], &[1, 2, 3], &[], 2), PASSES);
         assert_eq!(check(&[1, 2, 3], &[2, 1], &[], 2), FAILS);
@@ -201,8 +203,8 @@ mod tests {
         let image = image(&[1, 2, 3, 4], &[1, 2, 3], &[], 1);
         assert_eq!(in_sync_peers(&image, ME), BTreeSet::from([BrokerId(2), BrokerId(3)]));
         let cut_off = BTreeSet::from([BrokerId(3)]);
-        assert_eq!(outcome(&safe_to_stop(&image, ME, &cut_off, |_| 1)), PASSES);
-        assert_eq!(outcome(&safe_to_stop(&image, ME, &cut_off, |_| 2)), (2, 0));
+        assert_eq!(outcome(&safe_to_stop(&image, ME, &cut_off, |_| metadata::MinIsr::Fixed(1))), PASSES);
+        assert_eq!(outcome(&safe_to_stop(&image, ME, &cut_off, |_| metadata::MinIsr::Fixed(2))), (2, 0));
     }
 
     #[test]

@@ -100,7 +100,8 @@ impl Run {
     fn produce(&mut self) {
         let partition = self.partition();
         let rules = TestRules.topic_rules(&self.world.image, self.name);
-        let minimum = rules.min_insync_replicas.min(partition.replicas.len());
+        let minimum =
+            rules.min_insync_replicas.for_factor(partition.replicas.len()).min(partition.replicas.len());
         if partition.leader.is_some() && partition.isr.len() >= minimum {
             self.committed += 1;
             for id in &partition.isr {

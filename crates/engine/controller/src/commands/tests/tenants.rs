@@ -152,7 +152,7 @@ fn new_topics_meet_their_tenants_rules_and_then_the_default_ones() {
 fn the_total_includes_earlier_entries_growth_and_undeleted_topics() {
     let mut world = World::governed(&[payments(&["partitions.total=5", "partitions=1..3", "replicas=1..2"])]);
     let topics = [topic("pay.kept", 3, 1), topic("pay.b", 3, 1), topic("pay.c", 2, 1)];
-    let defaults = Defaults { num_partitions: 1, replication_factor: 1 };
+    let defaults = Defaults { num_partitions: 1, replication_factor: Some(1) };
     let created =
         world.run(|image| create_topics::decide(image, &topics, defaults, &TestRules, rand::random));
     assert_eq!(created.iter().map(Result::is_ok).collect::<Vec<_>>(), [true, false, true]);

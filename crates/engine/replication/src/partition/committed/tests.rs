@@ -27,7 +27,11 @@ fn image(replicas: &[i32], isr: &[i32], epoch: i32) -> PartitionImage {
 
 /// Creates the replica of broker 1, with `min.insync.replicas=2`.
 fn partition(image: PartitionImage) -> Arc<Partition> {
-    let config = LogConfig { min_insync_replicas: 2, flush_messages: i64::MAX, ..LogConfig::default() };
+    let config = LogConfig {
+        min_insync_replicas: metadata::MinIsr::Fixed(2),
+        flush_messages: i64::MAX,
+        ..LogConfig::default()
+    };
     let host = host(log_manager(&SimFs::new()), &config);
     Partition::new(TopicPartition::new("orders", 0), TOPIC_ID, host, Arc::new(image), Arc::new(config.into()))
 }
