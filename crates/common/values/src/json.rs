@@ -1,0 +1,204 @@
+//! Reads parts of JSON text without building a tree, at any depth.
+//!
+//! `NaN`, `Infinity` and `-Infinity` count as numbers, because Python writes them.
+
+use std::borrow::Cow;
+
+const WORDS: [&str; 6] = ["null", "true", "false", "NaN", "Infinity", "-Infinity"];
+
+/// Returns the text without surrounding white space, or `None` if it is not JSON.
+#[must_use]
+pub fn checked(text: &str) -> Option<&str> {
+    let mut scanner = Scanner { text, at: 0 };
+    scanner.value().filter(|_| scanner.peek().is_none())
+}
+
+/// Calls `see` with the name and the JSON text of each field, in one pass. Returns false if the text is not a
+/// valid object, in which case some fields may have been seen.
+pub fn for_each_field<'a>(text: &'a str, mut see: impl FnMut(&str, &'a str)) -> bool {
+    Scanner { text, at: 0 }.members(*b"{}", |scanner| {
+        let name = scanner.key()?;
+        scanner.value().map(|json| see(&unescape(name), json))
+    })
+}
+
+/// Calls `see` with the JSON text of each item of an array. Returns false if the text is not a valid array.
+pub fn for_each_item<'a>(text: &'a str, mut see: impl FnMut(&'a str)) -> bool {
+    Scanner { text, at: 0 }.members(*b"[]", |scanner| scanner.value().map(&mut see))
+}
+
+/// Appends valid JSON text without the white space between its tokens. NaN and infinities become strings.
+pub fn write_compact(text: &str, out: &mut String) {
+    let mut scanner = Scanner { text, at: 0 };
+    while let Some(first) = scanner.peek() {
+        let start = scanner.at;
+        if b"{}[]:,".contains(&first) {
+            scanner.at += 1;
+        } else if scanner.scalar().is_none() {
+            return out.push_str(&text[start..]);
+        }
+        match &text[start..scanner.at] {
+            word @ ("NaN" | "Infinity" | "-Infinity") => out.extend(["\"", word, "\""]),
+            token => out.push_str(token),
+        }
+    }
+}
+
+/// Returns the content of a valid string. Half of a surrogate pair is valid JSON, and becomes U+FFFD.
+#[must_use]
+pub fn unescape(json: &str) -> Cow<'_, str> {
+    let mut rest = json.get(1..json.len().saturating_sub(1)).unwrap_or_default();
+    if !rest.contains('\\') {
+        return rest.into();
+    }
+    let mut text = String::with_capacity(rest.len());
+    while let Some(at) = rest.find('\\') {
+        text.push_str(&rest[..at]);
+        rest = &rest[at..];
+        let length = rest.len();
+        let units = std::iter::from_fn(|| {
+            let unit = u16::from_str_radix(rest.strip_prefix("\\u")?.get(..4)?, 16).ok()?;
+            rest = &rest[6..];
+            Some(unit)
+        });
+        text.extend(char::decode_utf16(units).map(|c| c.unwrap_or(char::REPLACEMENT_CHARACTER)));
+        if rest.len() == length {
+            let mut chars = rest.chars();
+            text.extend(chars.nth(1).map(|c| match c {
+                'b' => '\u{8}',
+                'f' => '\u{c}',
+                'n' => '\n',
+                'r' => '\r',
+                't' => '\t',
+                other => other,
+            }));
+            rest = chars.as_str();
+        }
+    }
+    (text + rest).into()
+}
+
+/// Checks and skips tokens. Its methods return `None` at a syntax error.
+struct Scanner<'a> {
+    text: &'a str,
+    at: usize,
+}
+
+impl<'a> Scanner<'a> {
+    fn rest(&self) -> &'a [u8] {
+        self.text.as_bytes().get(self.at..).unwrap_or_default()
+    }
+
+    /// Skips white space, and returns the next byte.
+    fn peek(&mut self) -> Option<u8> {
+        self.at += self.rest().iter().take_while(|byte| matches!(byte, b' ' | b'\n' | b'\r' | b'\t')).count();
+        self.rest().first().copied()
+    }
+
+    fn eat(&mut self, token: u8) -> bool {
+        let is_next = self.peek() == Some(token);
+        self.at += usize::from(is_next);
+        is_next
+    }
+
+    /// Reads a whole text that is an object or array.
+    fn members(&mut self, [open, close]: [u8; 2], mut member: impl FnMut(&mut Self) -> Option<()>) -> bool {
+        if !self.eat(open) {
+            return false;
+        }
+        let mut is_first = true;
+        while !self.eat(close) {
+            if !(std::mem::take(&mut is_first) || self.eat(b',')) || member(self).is_none() {
+                return false;
+            }
+        }
+        self.peek().is_none()
+    }
+
+    fn value(&mut self) -> Option<&'a str> {
+        self.peek()?;
+        // The closing brackets that are still to come.
+        let (start, mut open) = (self.at, Vec::new());
+        loop {
+            if open.last() == Some(&b'}') {
+                self.key()?;
+            }
+            if let first @ (b'{' | b'[') = self.peek()? {
+                let close = if first == b'{' { b'}' } else { b']' };
+                self.at += 1;
+                if !self.eat(close) {
+                    open.push(close);
+                    continue;
+                }
+            } else {
+                self.scalar()?;
+            }
+            while open.pop_if(|close| self.eat(*close)).is_some() {}
+            if open.is_empty() {
+                return self.text.get(start..self.at);
+            }
+            self.eat(b',').then_some(())?;
+        }
+    }
+
+    /// Reads a name and its colon. Returns the name with its quotes.
+    fn key(&mut self) -> Option<&'a str> {
+        (self.peek()? == b'"').then_some(())?;
+        let start = self.at;
+        self.string()?;
+        self.text.get(start..self.at).filter(|_| self.eat(b':'))
+    }
+
+    fn scalar(&mut self) -> Option<()> {
+        match self.rest() {
+            [b'"', ..] => self.string(),
+            [b'0'..=b'9', ..] | [b'-', b'0'..=b'9', ..] => self.number(),
+            rest => {
+                WORDS.iter().find(|word| rest.starts_with(word.as_bytes())).map(|word| self.at += word.len())
+            }
+        }
+    }
+
+    fn string(&mut self) -> Option<()> {
+        self.at += 1;
+        loop {
+            self.at += self.rest().iter().position(|byte| matches!(byte, b'"' | b'\\' | ..b' '))?;
+            self.at += match self.rest() {
+                [b'"', ..] => break,
+                [b'\\', b'"' | b'\\' | b'/' | b'b' | b'f' | b'n' | b'r' | b't', ..] => 2,
+                [b'\\', b'u', rest @ ..] if rest.get(..4)?.iter().all(u8::is_ascii_hexdigit) => 6,
+                _ => return None,
+            };
+        }
+        self.at += 1;
+        Some(())
+    }
+
+    fn number(&mut self) -> Option<()> {
+        self.skip(b"-");
+        if !self.skip(b"0") {
+            self.digits()?;
+        }
+        if self.skip(b".") {
+            self.digits()?;
+        }
+        if self.skip(b"eE") {
+            self.skip(b"+-");
+            self.digits()?;
+        }
+        Some(())
+    }
+
+    /// Skips the next byte if it is one of `bytes`.
+    fn skip(&mut self, bytes: &[u8]) -> bool {
+        let is_next = self.rest().first().is_some_and(|byte| bytes.contains(byte));
+        self.at += usize::from(is_next);
+        is_next
+    }
+
+    fn digits(&mut self) -> Option<()> {
+        let count = self.rest().iter().take_while(|byte| byte.is_ascii_digit()).count();
+        self.at += count;
+        (count > 0).then_some(())
+    }
+}
