@@ -11,6 +11,7 @@ use std::path::{Path, PathBuf};
 const MAY_USE: &[(&str, &[&str])] = &[
     ("base2histogram", &[]),
     ("model", &[]),
+    ("plain-text", &[]),
     ("platform", &[]),
     ("supervisor", &[]),
     ("timebase", &["model"]),
@@ -31,11 +32,11 @@ const MAY_USE: &[(&str, &[&str])] = &[
     ("schema-formats", &["varint"]),
     ("schema-store", &["security", "schema-formats"]),
     ("table-format", &["config", "model", "schema-formats", "units", "values", "varint"]),
-    ("storage", &["model", "platform", "timebase", "log-config", "supervisor"]),
+    ("storage", &["model", "plain-text", "platform", "timebase", "log-config", "supervisor"]),
     ("remote-store", &["model", "protocol", "storage", "supervisor", "transport"]),
     ("metadata", &["balancer", "config-resource", "log-config", "model", "protocol", "security", "tenancy"]),
     ("security", &["model", "timebase"]),
-    ("config", &["model", "config-resource", "log-config", "security"]),
+    ("config", &["model", "config-resource", "log-config", "plain-text", "security"]),
     ("transport", &["model", "platform", "protocol", "security", "config", "supervisor"]),
     (
         "network",
@@ -60,7 +61,17 @@ const MAY_USE: &[(&str, &[&str])] = &[
     ("command-support", &["model", "config", "platform", "client", "query"]),
     (
         "record-commands",
-        &["config", "model", "client", "command-support", "query", "record-codec", "schema-formats", "units"],
+        &[
+            "config",
+            "model",
+            "client",
+            "command-support",
+            "query",
+            "record-codec",
+            "schema-formats",
+            "plain-text",
+            "values",
+        ],
     ),
     (
         "commands",
@@ -76,6 +87,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
             "command-support",
             "record-commands",
             "diagnosis",
+            "plain-text",
             "health",
             "query",
             "record-codec",

@@ -25,7 +25,7 @@ impl Properties {
     /// # Errors
     /// The file cannot be read, or is not a valid Java properties file (`InvalidData`).
     pub fn read(path: &Path) -> io::Result<Self> {
-        let text = config::read_text(path)?;
+        let text = config::read_properties_text(path)?;
         Self::parse(&text).map_err(|reason| io::Error::new(io::ErrorKind::InvalidData, reason))
     }
 

@@ -83,7 +83,7 @@ fn keystore(properties: &Properties) -> Result<Option<Store>, PropertyError> {
     {
         (Some(text), _) => Ok(Some(text.0)),
         (None, Some(path)) => {
-            let read = config::read_text(path.as_ref());
+            let read = config::read_pem(path.as_ref());
             read.map(Some).map_err(|error| PropertyError(format!("{location} = {path}: {error}")))
         }
         (None, None) => Ok(None),

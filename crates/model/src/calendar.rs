@@ -1,6 +1,8 @@
 //! Conversions between Unix time and the Gregorian calendar, in UTC.
 
-use chrono::{DateTime, Datelike as _, NaiveDate, Timelike as _};
+use jiff::Timestamp;
+use jiff::civil::Date;
+use jiff::tz::Offset;
 
 use crate::Millis;
 
@@ -11,9 +13,9 @@ const CYCLE_MS: i64 = 146_097 * 24 * 60 * 60 * 1000;
 /// Formats a time like `2026-07-01T12:00:30.250Z`. Years after 9999 have more digits.
 #[must_use]
 pub fn to_rfc3339(time: Millis) -> String {
-    // A record's timestamp can be any `i64`, which is beyond the range of `chrono`.
+    // A record's timestamp can be any `i64`, which is beyond the range of `jiff`.
     let (cycles, rest_ms) = (time.0.div_euclid(CYCLE_MS), time.0.rem_euclid(CYCLE_MS));
-    let time = DateTime::from_timestamp_millis(rest_ms).unwrap_or_default();
+    let time = Offset::UTC.to_datetime(Timestamp::from_millisecond(rest_ms).unwrap_or_default());
     let (year, month, day) = (i64::from(time.year()) + cycles * CYCLE_YEARS, time.month(), time.day());
     let (hour, minute, second) = (time.hour(), time.minute(), time.second());
     format!("{year:04}-{month:02}-{day:02}T{hour:02}:{minute:02}:{second:02}.{:03}Z", rest_ms % 1000)
@@ -22,8 +24,8 @@ pub fn to_rfc3339(time: Millis) -> String {
 /// Returns the time at which a day starts, or `None` if there is no such date.
 #[must_use]
 pub fn start_of_day(year: i64, month: i64, day: i64) -> Option<Millis> {
-    let date = NaiveDate::from_ymd_opt(year.try_into().ok()?, month.try_into().ok()?, day.try_into().ok()?)?;
-    Some(Millis(date.and_hms_opt(0, 0, 0)?.and_utc().timestamp_millis()))
+    let date = Date::new(year.try_into().ok()?, month.try_into().ok()?, day.try_into().ok()?).ok()?;
+    Some(Millis(date.duration_since(Date::constant(1970, 1, 1)).as_secs() * 1000))
 }
 
 #[cfg(test)]

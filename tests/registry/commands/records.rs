@@ -87,7 +87,7 @@ fn unasked_decoding_changes_neither_copies_nor_other_binary_data() {
 
     let others =
         "\0\0\0\0\0\0\0\x05\n\0\0\0\0\x63unknown id\n\0\0\0\0\x01not a long\n\x01not a GUID, but as long\n";
-    fixture.tool("produce others --create").stdin(others).succeeds();
+    fixture.tool("produce others --create --encoding binary").stdin(others).succeeds();
     let read = fixture.expect("consume others", 0, "schema id 99: pass -X schema.registry.url=");
     assert_eq!((&*read.stdout, read.stderr.lines().count()), (others, 2), "{read}");
 }

@@ -231,12 +231,8 @@ fn load_or_choose_ports(count: u16, port: Option<u16>, dir: &Path) -> Result<Vec
     let failed = |error: std::io::Error| format!("{}: {error}", dir.display());
     std::fs::create_dir_all(dir).map_err(failed)?;
     let path = dir.join(FILE);
-    let ports: Vec<Ports> = match std::fs::read_to_string(&path) {
-        Ok(text) => {
-            // Windows editors may add a byte order mark.
-            serde_json::from_str(text.trim_start_matches('\u{feff}'))
-                .map_err(|error| format!("{}: {error}", path.display()))?
-        }
+    let ports: Vec<Ports> = match config::read_text(&path) {
+        Ok(text) => serde_json::from_str(&text).map_err(|error| format!("{}: {error}", path.display()))?,
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => {
             let ports = choose_ports(count, port.unwrap_or(PORT_DEFAULT)).map_err(failed)?;
             let text = serde_json::to_string(&ports).unwrap_or_default();

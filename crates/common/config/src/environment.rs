@@ -6,11 +6,13 @@
 //!
 //! The images copy each value into a properties file, so in a container a backslash continues a line or starts an escape.
 
+use plain_text::properties;
+
 use super::error::Problem;
 use super::guarded_keys::is_guarded;
 use super::origin::{Origin, Setting};
 use super::security_keys::is_security_key;
-use super::{keys, nearest, properties};
+use super::{keys, nearest};
 
 const PREFIX: &str = "KAFKA_";
 /// The prefix of Bitnami's image, after [`PREFIX`].

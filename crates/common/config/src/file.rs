@@ -2,12 +2,12 @@
 
 use std::path::Path;
 
+use plain_text::properties;
 use toml::de::{DeTable, DeValue};
 
 use super::error::Problem;
 use super::origin::{Origin, Setting};
-use super::properties;
-use super::text::{self, Fallback};
+use super::text;
 
 /// Reads a file's settings in line order.
 pub(super) fn read(path: &Path) -> Result<Vec<Setting>, Vec<Problem>> {
@@ -17,14 +17,11 @@ pub(super) fn read(path: &Path) -> Result<Vec<Setting>, Vec<Problem>> {
             "pass a readable file to --config, or omit the option: a single node needs no file",
         )]
     })?;
-    let decode = |fallback| {
-        text::decode(&bytes, fallback).map_err(|what| {
-            vec![Problem::with_remedy(format!("{} {what}", path.display()), "save it as UTF-8")]
-        })
-    };
-    let lines = decode(Fallback::Latin1)?;
+    let not_text =
+        |error| vec![Problem::with_remedy(format!("{}: {error}", path.display()), "save it as UTF-8")];
+    let lines = text::decode_properties(&bytes).map_err(not_text)?;
     if is_toml(path, &lines) {
-        read_toml(path, &decode(Fallback::Marked)?)
+        read_toml(path, &text::decode_text(&bytes).map_err(not_text)?)
     } else {
         read_properties(path, &lines)
     }

@@ -7,13 +7,14 @@
 
 use std::path::{Path, PathBuf};
 
+use plain_text::properties;
 use regex::Regex;
 
 use super::error::Problem;
 use super::origin::{Origin, Setting};
-use super::text::{self, Fallback};
+use super::text;
 use super::value::parse_list;
-use super::{environment, keys, nearest, properties};
+use super::{environment, keys, nearest};
 
 const PACKAGE: &str = "org.apache.kafka.common.config.provider.";
 /// Kafka's own pattern: provider, path, key.
@@ -203,6 +204,7 @@ impl Provider {
         key: &str,
         environment: &[(String, String)],
     ) -> Result<String, String> {
+        let not_text = |error| format!("cannot be read: {error}");
         match kind {
             Kind::Environment => {
                 if self.allowed_names.as_ref().is_some_and(|allowed| !allowed.is_match(key)) {
@@ -217,7 +219,7 @@ impl Provider {
                     .ok_or_else(|| "names a variable that is not set".to_owned())
             }
             Kind::File => {
-                let text = text::decode(&self.read(Path::new(path))?, Fallback::Latin1)?;
+                let text = text::decode_properties(&self.read(Path::new(path))?).map_err(not_text)?;
                 let mut entries = properties::parse(&text).into_iter().flatten();
                 let found = entries.rfind(|entry| entry.name == key);
                 found
@@ -229,7 +231,7 @@ impl Provider {
                 if !is_name {
                     return Err("does not name a file of the directory".to_owned());
                 }
-                Ok(text::decode(&self.read(&Path::new(path).join(key))?, Fallback::Marked)?)
+                text::decode_text(&self.read(&Path::new(path).join(key))?).map_err(not_text)
             }
         }
     }

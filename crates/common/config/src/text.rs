@@ -1,80 +1,58 @@
-//! Decodes a configuration file, whichever encoding and line endings an editor used.
-//!
-//! ```text
-//! byte order mark     removed; a UTF-16 mark selects that encoding
-//! not UTF-8           per line: ISO-8859-1 in properties, as in Java; U+FFFD in TOML
-//! CR LF, CR alone     converted to LF
-//! NUL bytes           rejected: UTF-16 without a mark, or not text
-//! ```
+//! Reads text files with any line endings, and finds characters that an editor does not show.
 
 use std::io;
 use std::path::Path;
 
-const UTF_8_MARK: &[u8] = &[0xef, 0xbb, 0xbf];
-
-/// The fallback for a line that is not valid UTF-8.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Fallback {
-    Latin1,
-    /// Replaces invalid bytes with U+FFFD, which is harmless in a comment and rejected in a value.
-    Marked,
-}
-
-/// Reads a text file in any of the encodings above, with ISO-8859-1 for lines that are not UTF-8.
+/// Reads a file that is UTF-8, or has a byte order mark. Its line endings become LF.
 ///
 /// # Errors
-/// The file cannot be read, or is not text (`InvalidData`).
+/// The file cannot be read, or is not such text (`InvalidData`).
 pub fn read_text(path: &Path) -> io::Result<String> {
     decode_text(&std::fs::read(path)?)
 }
 
-/// Decodes the contents of a text file as [`read_text`] does.
+/// Decodes the contents of a file as [`read_text`] does.
 ///
 /// # Errors
 /// The bytes are not text (`InvalidData`).
 pub fn decode_text(bytes: &[u8]) -> io::Result<String> {
-    let text = decode(bytes, Fallback::Latin1);
-    text.map_err(|reason| io::Error::new(io::ErrorKind::InvalidData, format!("the file {reason}")))
+    with_line_feeds(&plain_text::decode(bytes)?)
 }
 
-/// Decodes `bytes` and normalizes line endings.
+/// Like [`read_text`], for a properties file, which may also be ISO-8859-1.
 ///
 /// # Errors
-/// The bytes are not text.
-pub(super) fn decode(bytes: &[u8], fallback: Fallback) -> Result<String, &'static str> {
-    let text = match bytes {
-        [0xff, 0xfe, rest @ ..] => utf_16(rest, u16::from_le_bytes)?,
-        [0xfe, 0xff, rest @ ..] => utf_16(rest, u16::from_be_bytes)?,
-        _ => by_line(bytes.strip_prefix(UTF_8_MARK).unwrap_or(bytes), fallback),
-    };
+/// The file cannot be read, or is not text (`InvalidData`).
+pub fn read_properties_text(path: &Path) -> io::Result<String> {
+    decode_properties(&std::fs::read(path)?)
+}
+
+pub(super) fn decode_properties(bytes: &[u8]) -> io::Result<String> {
+    with_line_feeds(&plain_text::properties::decode(bytes)?)
+}
+
+/// Like [`read_text`], for a PEM file. OpenSSL writes names in any encoding between its blocks, so invalid bytes are no error.
+///
+/// # Errors
+/// The file cannot be read, or is not text (`InvalidData`).
+pub fn read_pem(path: &Path) -> io::Result<String> {
+    decode_pem(&std::fs::read(path)?)
+}
+
+/// Decodes the contents of a file as [`read_pem`] does.
+///
+/// # Errors
+/// The bytes are not text (`InvalidData`).
+pub fn decode_pem(bytes: &[u8]) -> io::Result<String> {
+    with_line_feeds(&plain_text::decode_lossy(bytes))
+}
+
+fn with_line_feeds(text: &str) -> io::Result<String> {
     if text.contains('\0') {
-        return Err("has NUL bytes: it is binary, or UTF-16 or UTF-32 without a byte order mark");
+        let reason = "the file has NUL bytes: it is binary, UTF-32, or UTF-16 without a byte order mark";
+        return Err(io::Error::new(io::ErrorKind::InvalidData, reason));
     }
     Ok(text.replace("\r\n", "\n").replace('\r', "\n"))
-}
-
-fn utf_16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Result<String, &'static str> {
-    let (pairs, rest) = bytes.as_chunks();
-    if !rest.is_empty() {
-        return Err("has a UTF-16 byte order mark but ends in the middle of a character");
-    }
-    let units: Vec<u16> = pairs.iter().copied().map(unit).collect();
-    String::from_utf16(&units).map_err(|_| "has a UTF-16 byte order mark but is not valid UTF-16")
-}
-
-/// Decodes each line separately, so that a comment in another encoding does not affect the other lines.
-fn by_line(bytes: &[u8], fallback: Fallback) -> String {
-    let mut text = String::with_capacity(bytes.len());
-    for line in bytes.split_inclusive(|byte| matches!(byte, b'\n' | b'\r')) {
-        match std::str::from_utf8(line) {
-            Ok(line) => text.push_str(line),
-            Err(_) if fallback == Fallback::Latin1 => {
-                text.extend(line.iter().map(|byte| char::from(*byte)));
-            }
-            Err(_) => text.push_str(&String::from_utf8_lossy(line)),
-        }
-    }
-    text
 }
 
 /// Returns whether `c` is easily pasted unseen: a space that Java does not treat as one, a mark, or a joiner.
@@ -119,7 +97,7 @@ mod tests {
         let latin_1: Vec<u8> = text.chars().map(|c| u8::try_from(c).unwrap()).collect();
         for (how, saved) in [
             ("UTF-8", text.as_bytes().to_vec()),
-            ("UTF-8 with a mark", [UTF_8_MARK, text.as_bytes()].concat()),
+            ("UTF-8 with a mark", format!("\u{feff}{text}").into_bytes()),
             ("UTF-16 of Windows", [&[0xff, 0xfe][..], &utf_16(u16::to_le_bytes)].concat()),
             ("UTF-16 of others", [&[0xfe, 0xff][..], &utf_16(u16::to_be_bytes)].concat()),
             ("ISO-8859-1", latin_1),
@@ -127,7 +105,7 @@ mod tests {
             ("CR alone", text.replace('\n', "\r").into_bytes()),
             ("two encodings", b"node.id=7\n# \xfc\nbroker.rack=S\xc3\xbcd\n".to_vec()),
         ] {
-            let read = decode(&saved, Fallback::Latin1).unwrap();
+            let read = decode_properties(&saved).unwrap();
             assert_eq!(read.lines().last(), text.lines().last(), "{how}");
             assert_eq!(read, text, "{how}");
         }
@@ -135,11 +113,12 @@ mod tests {
 
     #[test]
     fn undecodable_file_reports_reason() {
-        let refusal = |bytes: &[u8]| decode(bytes, Fallback::Latin1).unwrap_err();
+        let refusal = |bytes: &[u8]| decode_text(bytes).unwrap_err().to_string();
         assert!(refusal(b"n\0o\0d\0e\0").contains("UTF-16"));
-        assert!(refusal(b"\xff\xfen\0o").contains("ends in the middle of a character"));
+        assert!(refusal(b"\xff\xfen\0o").contains("not valid UTF-16LE"));
         assert!(refusal(b"\xff\xfe\0\0n\0\0\0").contains("UTF-32"));
-        assert_eq!(decode(b"a = \"\xfc\"", Fallback::Marked).unwrap(), "a = \"\u{fffd}\"");
+        assert_eq!(refusal(b"a = 1\nb = \"\xfc\""), "line 2 is not valid UTF-8");
+        assert_eq!(decode_pem(b"friendlyName: \xfc\r\n").unwrap(), "friendlyName: \u{fffd}\n");
     }
 
     #[test]

@@ -2,7 +2,8 @@
 
 pub mod decimal;
 pub mod json;
-pub mod text;
+#[cfg(test)]
+mod tests;
 pub mod time;
 
 pub use decimal::{Decimal, Rounding};

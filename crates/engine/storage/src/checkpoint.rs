@@ -217,8 +217,8 @@ pub(crate) fn load_text(fs: &dyn Fs, path: &Path) -> Result<Option<String>, Text
             break;
         }
     }
-    String::from_utf8(bytes)
-        .map(Some)
+    plain_text::decode(&bytes)
+        .map(|text| Some(text.into_owned()))
         .map_err(|_| TextFileError::malformed(path, 0, "the file is not valid UTF-8"))
 }
 

@@ -55,8 +55,12 @@ impl MetaProperties {
     }
 
     pub(crate) fn parse(path: &Path, text: &str) -> Result<Self, TextFileError> {
-        let properties = parse_properties(text);
         let malformed = |line, reason: String| TextFileError::malformed(path, line, reason);
+        let mut properties = BTreeMap::new();
+        for entry in plain_text::properties::parse(text) {
+            let entry = entry.map_err(|error| malformed(error.line, error.what.to_owned()))?;
+            properties.insert(entry.name, (entry.line, entry.value));
+        }
         let get = |key: &str| {
             properties
                 .get(key)
@@ -78,73 +82,6 @@ impl MetaProperties {
         let (_, cluster_id) = get("cluster.id")?;
         Ok(Self { cluster_id: cluster_id.to_owned(), node_id: BrokerId(node), directory_id })
     }
-}
-
-/// Maps each key to its line number and value, following the rules of Java's `Properties.load`.
-fn parse_properties(text: &str) -> BTreeMap<String, (usize, String)> {
-    let mut properties = BTreeMap::new();
-    // Windows editors put a byte order mark before the first line.
-    let mut lines = (1..).zip(text.trim_start_matches('\u{feff}').lines());
-    while let Some((number, line)) = lines.next() {
-        let mut line = line.trim_start().to_owned();
-        if line.is_empty() || line.starts_with(['#', '!']) {
-            continue;
-        }
-        while continues(&line) {
-            line.pop();
-            match lines.next() {
-                Some((_, more)) => line.push_str(more.trim_start()),
-                None => break,
-            }
-        }
-        let (key, value) = split(&line);
-        properties.insert(unescape(key), (number, unescape(value)));
-    }
-    properties
-}
-
-/// Returns whether the line ends in an unescaped backslash.
-fn continues(line: &str) -> bool {
-    line.bytes().rev().take_while(|byte| *byte == b'\\').count() % 2 == 1
-}
-
-/// Splits a line into key and value. The key ends at the first unescaped `=`, `:` or whitespace; the
-/// separator is one optional `=` or `:` with any whitespace around it.
-fn split(line: &str) -> (&str, &str) {
-    let mut escaped = false;
-    let end = line.find(|c: char| {
-        let ends = !escaped && (c == '=' || c == ':' || c.is_ascii_whitespace());
-        escaped = c == '\\' && !escaped;
-        ends
-    });
-    let (key, rest) = line.split_at(end.unwrap_or(line.len()));
-    let rest = rest.trim_start();
-    (key, rest.strip_prefix(['=', ':']).unwrap_or(rest).trim_start())
-}
-
-fn unescape(text: &str) -> String {
-    let mut plain = String::with_capacity(text.len());
-    let mut chars = text.chars();
-    while let Some(c) = chars.next() {
-        if c != '\\' {
-            plain.push(c);
-            continue;
-        }
-        match chars.next() {
-            Some('n') => plain.push('\n'),
-            Some('r') => plain.push('\r'),
-            Some('t') => plain.push('\t'),
-            Some('f') => plain.push('\u{c}'),
-            Some('u') => {
-                let digits: String = chars.by_ref().take(4).collect();
-                let code = u32::from_str_radix(&digits, 16).ok().and_then(char::from_u32);
-                plain.push(code.unwrap_or(char::REPLACEMENT_CHARACTER));
-            }
-            Some(other) => plain.push(other),
-            None => {}
-        }
-    }
-    plain
 }
 
 fn escape(text: &str) -> String {
@@ -207,6 +144,15 @@ mod tests {
         let text = "! comment\n  version : 1\r\nnode.id 1\ncluster.id = MkU3OEVB\\\n   NTcwNTJENDM2\\u0051g\n\
                     directory.id=jSkPXlYWRYy8DdgBBpjTtA";
         assert_eq!(parse(text), Ok(sample()));
+    }
+
+    #[test]
+    fn a_file_that_was_saved_on_windows_is_read() {
+        let fs = SimFs::new();
+        fs.create_dir_all(Path::new("/data")).unwrap();
+        let path = Path::new("/data").join(META_PROPERTIES);
+        super::store_text(&fs, &path, &format!("\u{feff}{}", &sample().format()[2..])).unwrap();
+        assert_eq!(MetaProperties::load(&fs, &path).unwrap(), Some(sample()));
     }
 
     #[test]

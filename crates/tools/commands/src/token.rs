@@ -270,7 +270,7 @@ fn truststore_settings(properties: &Properties) -> Vec<(&str, &str)> {
     match (properties.get(LOCATION), properties.get("ssl.ca.location")) {
         // JKS or PKCS12.
         (Some(path), _)
-            if !::config::read_text(path.as_ref()).is_ok_and(|text| text.contains("-----BEGIN ")) =>
+            if !::config::read_pem(path.as_ref()).is_ok_and(|text| text.contains("-----BEGIN ")) =>
         {
             let more = ["ssl.truststore.type", "ssl.truststore.password"];
             let more = more.into_iter().filter_map(|key| Some((key, properties.get(key)?)));

@@ -88,9 +88,9 @@ async fn create(session: &Session, args: &CreateArgs) -> Result<Outcome, Failure
         print_stderr(&format!("Password for {} (visible as you type):", crate::ui::escape(&args.user)));
     }
     let mut password = String::new();
-    let read = io::stdin().lock().read_line(&mut password);
+    let read = plain_text::Reader::new(io::stdin().lock(), None).read_line(&mut password);
     read.map_err(|error| Failure::usage(format!("failed to read the password: {error}")))?;
-    let password = password.trim_start_matches('\u{feff}').trim_end_matches(['\r', '\n']);
+    let password = password.trim_end_matches(['\r', '\n']);
     if password.contains('\0') {
         return Err(Failure::usage("the password has NUL bytes: convert it from UTF-16 to UTF-8".to_owned()));
     }

@@ -168,13 +168,7 @@ impl ProduceArgs {
             session.cluster.topic(&self.topic).await?;
         }
         let encoders = self.schemas.encoders(session, &self.topic).await?;
-        Ok(Input {
-            args: self.input.clone(),
-            template,
-            encoders,
-            skip: skip.clone(),
-            is_quiet: self.common.quiet,
-        })
+        Ok(Input { args: self.input.clone(), template, encoders, skip: skip.clone() })
     }
 
     fn read(&self, input: Input) -> RecordReceiver {

@@ -4,7 +4,7 @@
 use std::collections::HashMap;
 use std::path::Path;
 
-use config::{BROKER, CONTROLLER, Config, read_properties, read_text};
+use config::{BROKER, CONTROLLER, Config, read_properties, read_properties_text};
 use controller::{FormerKafkaNode, Survey};
 use model::BrokerId;
 use storage::fs::Fs;
@@ -77,7 +77,8 @@ fn missing_metadata_log(config: &Config, fs: &dyn Fs, metadata_dir: &Path) -> Op
 
 /// Only a broker in ZooKeeper mode writes version 0 of `meta.properties`.
 fn is_zookeeper_mode(dir: &Path) -> bool {
-    let properties = read_text(&dir.join(META_PROPERTIES)).ok().and_then(|text| read_properties(&text).ok());
+    let properties =
+        read_properties_text(&dir.join(META_PROPERTIES)).ok().and_then(|text| read_properties(&text).ok());
     properties.into_iter().flatten().any(|(key, value)| key == "version" && value.trim() == "0")
 }
 

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use super::variables::{Effect, VARIABLES, client_auth_listener, read_secret};
 use super::{Target, listener_names};
 use crate::origin::Origin;
-use crate::text::read_text;
+use crate::text::read_pem;
 use crate::{ListenerConfig, keys};
 
 const SECRETS_DIR: &str = "/etc/kafka/secrets";
@@ -121,7 +121,7 @@ fn bitnami_certs_dir(target: &mut Target<'_>) {
 }
 
 fn fill_from_file(target: &mut Target<'_>, key: &str, path: &Path) {
-    match read_text(path) {
+    match read_pem(path) {
         Ok(text) => target.fill(key, &text, TLS_TYPE),
         Err(error) => target.refuse(
             format!("failed to read {}: {error}", path.display()),

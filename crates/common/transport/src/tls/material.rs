@@ -4,7 +4,7 @@
 use std::fmt;
 use std::path::{Path, PathBuf};
 
-use config::{Secret, Store, TlsConfig, decode_text};
+use config::{Secret, Store, TlsConfig, decode_pem};
 use rustls::pki_types::{CertificateDer, CertificateRevocationListDer, PrivateKeyDer};
 use security::PemBlock;
 use security::certificate::X509;
@@ -100,7 +100,7 @@ fn revocations(path: &Path) -> Result<Vec<CertificateRevocationListDer<'static>>
     let lists: Vec<_> = if bytes.first() == Some(&SEQUENCE) {
         vec![bytes.into()]
     } else {
-        let blocks = decode_text(&bytes).ok().and_then(|text| PemBlock::all(&text)).unwrap_or_default();
+        let blocks = decode_pem(&bytes).ok().and_then(|text| PemBlock::all(&text)).unwrap_or_default();
         let lists = blocks.into_iter().filter(|block| block.label == "X509 CRL");
         lists.map(|block| block.content.into()).collect()
     };

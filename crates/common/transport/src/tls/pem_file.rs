@@ -1,6 +1,6 @@
 //! Reader for PEM files. Errors are messages for the user.
 
-use config::decode_text;
+use config::decode_pem;
 use rustls::pki_types::PrivateKeyDer;
 use security::PemBlock;
 
@@ -12,7 +12,7 @@ const END: &str = "-----END ";
 
 /// Reads all certificates and, if there is a `key_password`, all keys.
 pub(super) fn read(bytes: &[u8], key_password: Option<&str>) -> Result<Contents, &'static str> {
-    let text = decode_text(bytes).map_err(|_| "it is not in PEM, PKCS12 or JKS format")?;
+    let text = decode_pem(bytes).map_err(|_| "it is not in PEM, PKCS12 or JKS format")?;
     let mut contents = Contents::default();
     for part in text.split("-----BEGIN ").skip(1) {
         let (PemBlock { label, content: der }, encryption) = block(part).ok_or(BROKEN)?;

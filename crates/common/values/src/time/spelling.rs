@@ -82,7 +82,16 @@ impl Time {
     /// The text is no time, or has more than one meaning.
     pub fn parse(text: &str) -> Result<Self, TimeError> {
         let text = text.trim();
-        if text.len() > BYTES_MAX {
+        // SQL asks this of ordinary text, which must be rejected quickly.
+        let may_be_time = match text.as_bytes() {
+            [b'0'..=b'9' | b'+' | b'-', ..] => true,
+            [a, b, c, ..] => MONTHS
+                .iter()
+                .chain(&WEEKDAYS)
+                .any(|name| name.as_bytes()[..3] == [a | 0x20, b | 0x20, c | 0x20]),
+            _ => false,
+        };
+        if !may_be_time || !("1/2/24".len()..=BYTES_MAX).contains(&text.len()) {
             return Err(TimeError::Unknown);
         }
         iso(text).map_or_else(|| Parts::parse(text)?.time(), Ok)

@@ -1,7 +1,7 @@
 //! Reads records from files or stdin.
 //!
 //! ```text
-//! bytes ──encoding──▶ lines │ documents ▶ json, envelope │ rows ▶ csv, cells ──schemas──▶ records
+//! bytes ──encoding──▶ lines │ documents ▶ json, envelope │ rows ▶ csv, cells, inference ──schemas──▶ records
 //! ```
 
 mod args;
@@ -10,18 +10,19 @@ mod csv;
 mod documents;
 mod encoding;
 mod envelope;
+mod inference;
 mod json;
 mod lines;
 mod read_ahead;
 mod records;
 mod rows;
+mod source;
 #[cfg(test)]
 mod tests;
 mod time;
 
-use std::fs::File;
-use std::io::{self, Read};
-use std::path::Path;
+use std::collections::BTreeMap;
+use std::io::{self, BufRead, Read};
 use std::sync::Arc;
 
 use client::NewRecord;
@@ -31,15 +32,17 @@ use self::csv::{Csv, CsvOptions};
 use super::position::{Position, Stop};
 use super::skip::{Route, Skip};
 use crate::load;
-use crate::ui::{Failure, escape, print_stderr};
+use crate::ui::Failure;
 pub(super) use args::InputArgs;
-use encoding::{Content, Encoding};
+use encoding::Encoding;
 use envelope::EnvelopeOptions;
+use inference::InferredTypes;
 use json::{Json, JsonOptions};
 use lines::{LineOptions, Lines, RecordEnd};
 pub(super) use read_ahead::RecordReceiver;
 use read_ahead::RecordSender;
 use records::Records;
+use source::Source;
 
 pub(super) struct Input {
     pub(super) args: InputArgs,
@@ -47,7 +50,6 @@ pub(super) struct Input {
     pub(super) template: NewRecord,
     pub(super) encoders: Vec<Encoder>,
     pub(super) skip: Skip,
-    pub(super) is_quiet: bool,
 }
 
 #[derive(Debug)]
@@ -61,7 +63,7 @@ pub(super) struct InputRecord {
 #[derive(Default)]
 struct Cursor {
     records: u64,
-    has_warned: bool,
+    inferred: InferredTypes,
 }
 
 impl InputRecord {
@@ -100,18 +102,19 @@ impl Input {
 
     /// Sends each record, until the input ends or the receiver is gone.
     fn read(&self, sender: &RecordSender) -> Result<(), Stop> {
+        let mut sources: Vec<Source> = self.args.files().into_iter().map(Source::new).collect();
         let mut cursor = Cursor::default();
-        for path in self.args.files() {
+        if self.args.infer_types {
+            sources.iter_mut().try_for_each(Source::make_repeatable)?;
+            cursor.inferred = self.infer(sources.iter().map(Source::open))?;
+        }
+        for source in sources {
             // Opening a named pipe blocks until it has a writer.
             sender.flush();
-            let (name, source): (_, Box<dyn Read>) = if path == Path::new("-") {
-                (None, Box::new(io::stdin()))
-            } else {
-                let failed = |error: io::Error| Failure::usage(format!("{}: {error}", path.display()));
-                (Some(Arc::from(path.display().to_string())), Box::new(File::open(&path).map_err(failed)?))
-            };
-            let source = sender.flushing(source);
-            if !self.read_source(name.as_ref(), source, &mut cursor, &mut |record| sender.push(record))? {
+            let bytes = sender.flushing(source.open()?);
+            if !self
+                .read_source(source.name().as_ref(), bytes, &mut cursor, &mut |record| sender.push(record))?
+            {
                 return Ok(());
             }
         }
@@ -123,6 +126,21 @@ impl Input {
         Ok(())
     }
 
+    /// Reads all CSV files for the types of their columns.
+    fn infer(
+        &self,
+        sources: impl Iterator<Item = Result<Box<dyn Read>, Failure>>,
+    ) -> Result<InferredTypes, Failure> {
+        let mut columns = BTreeMap::new();
+        for source in sources {
+            // The load reports a file that cannot be read.
+            if let Ok(text) = encoding::decode(source?, self.args.encoding) {
+                self.csv(text, &InferredTypes::new()).survey(&mut columns);
+            }
+        }
+        inference::decide(&columns, self.args.decimal_mark).map_err(Failure::usage)
+    }
+
     fn read_source(
         &self,
         file: Option<&Arc<str>>,
@@ -132,10 +150,21 @@ impl Input {
     ) -> Result<bool, Stop> {
         let at = |line, record| Position { file: file.cloned(), line, record };
         let unreadable = |position: Position, error: io::Error| match error.kind() {
+            _ if let Some(error) =
+                error.get_ref().and_then(|error| error.downcast_ref::<plain_text::TextError>()) =>
+            {
+                let name = error.encoding.name();
+                Stop::at(
+                    position,
+                    Failure::usage(format!(
+                        "the input is not valid {name}: pass its encoding with --encoding"
+                    )),
+                )
+            }
             io::ErrorKind::InvalidData => Stop::at(position, Failure::usage(error.to_string())),
             _ => Stop::at(position, Failure::new("STDIN", format!("failed to read the input: {error}"))),
         };
-        let opened = self.open(source, file.is_some());
+        let opened = self.open(source, &cursor.inferred);
         let mut records = opened.map_err(|error| unreadable(at(Some(1), cursor.records + 1), error))?;
         loop {
             let advanced = records.advance();
@@ -155,68 +184,62 @@ impl Input {
                 Err(_) if self.skip.covers(position.record, None) => continue,
                 Err(reason) => return Err(Stop::at(position, Failure::usage(reason))),
             };
-            if !cursor.has_warned
-                && !self.is_quiet
-                && let Some(warning) = records.warning(&parsed.record)
-            {
-                cursor.has_warned = true;
-                print_stderr(&escape(&format!("warning: {position}: {warning}")));
-            }
             if !emit(parsed) {
                 return Ok(false);
             }
         }
     }
 
-    fn open(&self, source: Box<dyn Read>, is_file: bool) -> io::Result<Box<dyn Records + '_>> {
+    fn encoder(&self, part: Part) -> Option<&Encoder> {
+        self.encoders.iter().find(|encoder| encoder.part() == part)
+    }
+
+    fn csv<'a>(&'a self, text: Box<dyn BufRead>, inferred: &'a InferredTypes) -> Csv<'a> {
+        let options = CsvOptions {
+            delimiter: self.args.csv_delimiter,
+            decimal_mark: self.args.decimal_mark,
+            types: &self.args.types,
+            inferred,
+            key_column: self.args.key_field.as_deref(),
+            timestamp_column: self.args.timestamp_field.as_deref(),
+            key_layout: self.encoder(Part::Key).map(Encoder::layout),
+            value_layout: self.encoder(Part::Value).map(Encoder::layout),
+        };
+        Csv::new(text, options)
+    }
+
+    fn open<'a>(
+        &'a self,
+        source: Box<dyn Read>,
+        inferred: &'a InferredTypes,
+    ) -> io::Result<Box<dyn Records + 'a>> {
         let args = &self.args;
-        let encoder = |part: Part| self.encoders.iter().find(|encoder| encoder.part() == part);
-        let has_schema = encoder(Part::Value).is_some();
+        let has_schema = self.encoder(Part::Value).is_some();
         // An Avro string needs no quotes, so its lines are plain text, and may be empty.
         let mut empty = NewRecord { value: Some(bytes::Bytes::new()), ..NewRecord::default() };
-        let is_json = encoder(Part::Value).is_some_and(|encoder| encoder.encode(&mut empty).is_err());
+        let is_json = self.encoder(Part::Value).is_some_and(|encoder| encoder.encode(&mut empty).is_err());
         let (key_field, timestamp_field) = (args.key_field.as_deref(), args.timestamp_field.as_deref());
-        let (end, content) = match &args.delimiter {
-            _ if args.whole_file.is_some() => (RecordEnd::File, Content::Text),
-            Some(delimiter) => (RecordEnd::Delimiter(&delimiter.0), Content::Delimited),
-            None if args.csv
-                || args.json
-                || args.json_values
-                || (is_json && args.key_delimiter.is_none()) =>
-            {
-                (RecordEnd::Line, Content::Text)
-            }
-            None => (RecordEnd::Line, if is_file { Content::FileLines } else { Content::StdinLines }),
+        let end = match &args.delimiter {
+            _ if args.whole_file.is_some() => RecordEnd::File,
+            Some(delimiter) => RecordEnd::Delimiter(&delimiter.0),
+            None => RecordEnd::Line,
         };
         let encoding =
             args.encoding.or((args.whole_file.is_some() && !has_schema).then_some(Encoding::Binary));
-        let (source, encoding_warning) = encoding::decode(source, encoding, content)?;
+        let source = encoding::decode(source, encoding)?;
         Ok(if args.csv {
-            let options = CsvOptions {
-                delimiter: args.csv_delimiter,
-                decimal_mark: args.decimal_mark,
-                types: &args.types,
-                infers_types: args.infer_types,
-                key_column: key_field,
-                timestamp_column: timestamp_field,
-                key_layout: encoder(Part::Key).map(Encoder::layout),
-                value_layout: encoder(Part::Value).map(Encoder::layout),
-            };
-            Box::new(Csv::new(source, options))
+            Box::new(self.csv(source, inferred))
         } else if args.json {
             let options =
                 EnvelopeOptions { repartitions: args.repartition, missing_value: args.missing_value };
             Box::new(Json::new(source, JsonOptions::Envelopes(options)))
         } else if args.json_values {
-            let has_key_schema = encoder(Part::Key).is_some();
+            let has_key_schema = self.encoder(Part::Key).is_some();
             Box::new(Json::new(source, JsonOptions::Values { key_field, timestamp_field, has_key_schema }))
         } else {
             let key_delimiter = args.key_delimiter.as_ref().map(|delimiter| &delimiter.0[..]);
             let is_binary = encoding == Some(Encoding::Binary);
-            Box::new(Lines::new(
-                source,
-                LineOptions { end, key_delimiter, is_binary, is_json, encoding_warning },
-            ))
+            Box::new(Lines::new(source, LineOptions { end, key_delimiter, is_binary, is_json }))
         })
     }
 }

@@ -54,14 +54,14 @@ pub(in crate::produce) struct InputArgs {
     /// The types of CSV columns: string, number, integer, boolean, json or skip [default: the schema's, or string]
     #[arg(long, value_name = "COLUMN=TYPE,…", value_delimiter = ',', value_parser = parse_column_type, help_heading = HEADING)]
     pub(super) types: Vec<ColumnType>,
-    /// Write untyped CSV cells as numbers, booleans and null where nothing is lost; 007 and long ids stay strings
+    /// Write CSV columns as numbers or booleans if all their cells are, and empty cells as null; reads the whole input first
     #[arg(long, help_heading = HEADING)]
     pub(super) infer_types: bool,
     /// The decimal mark of numbers in CSV: . or ,
     #[arg(long, value_name = "CHARACTER", value_parser = decimal_mark, help_heading = HEADING)]
     pub(super) decimal_mark: Option<DecimalMark>,
-    /// The encoding of the input; binary changes no byte [default: from a byte order mark, except for lines on stdin; or utf-8]
-    #[arg(long, value_name = "NAME", value_enum, ignore_case = true, help_heading = HEADING)]
+    /// The encoding of input without a byte order mark, such as windows-1252 or utf-16le; binary changes no byte [default: utf-8]
+    #[arg(long, value_name = "NAME", value_parser = Encoding::parse, help_heading = HEADING)]
     pub(super) encoding: Option<Encoding>,
 }
 

@@ -1,17 +1,13 @@
 //! Converts the text of a CSV cell to JSON of a given type. A conversion that could lose or misread data is an error.
 
-use model::{Millis, calendar};
 use schema_formats::layout::ValueType;
 use serde_json::Value;
 use serde_json::value::RawValue;
+use values::{Time, TimeError};
 
 use super::documents::compact;
 use super::records::quoted;
-use super::time::{MILLISECOND_NS, instant_ns, iso_ns};
-
-const DAY_NS: i128 = 86_400_000 * MILLISECOND_NS;
-/// Number of digits that survive in every JSON parser.
-const EXACT_DIGITS_MAX: usize = 15;
+use super::time::instant;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum DecimalMark {
@@ -23,6 +19,11 @@ pub(super) enum DecimalMark {
 
 pub(super) fn string(text: &str) -> String {
     Value::from(text).to_string()
+}
+
+pub(super) fn write_string(text: &str, json: &mut Vec<u8>) {
+    // Writing to a vector cannot fail.
+    drop(serde_json::to_writer(json, text));
 }
 
 /// Returns the cell as JSON of the first of `types` that fits, or `None` if it is empty and cannot be null. A cell that may be a
@@ -49,23 +50,6 @@ pub(super) fn convert(text: &str, types: &[ValueType], mark: DecimalMark) -> Res
     }
     Err(first_error
         .unwrap_or_else(|| format!("{} is not empty, and the field can only be null", quoted(text))))
-}
-
-/// Returns the cell as a number, boolean or null if no reader can lose anything that way, and else as a string.
-pub(super) fn infer(text: &str, mark: DecimalMark) -> String {
-    if text.is_empty() {
-        return "null".to_owned();
-    }
-    if text.eq_ignore_ascii_case("true") || text.eq_ignore_ascii_case("false") {
-        return text.to_ascii_lowercase();
-    }
-    // An id such as 12e3 would pass for a number, and a cell that has to be rewritten is no plain number either.
-    let is_plain = |json: &String| {
-        json.len() == text.len()
-            && !json.contains(['e', 'E'])
-            && json.bytes().filter(u8::is_ascii_digit).count() <= EXACT_DIGITS_MAX
-    };
-    number(text, mark).ok().filter(is_plain).unwrap_or_else(|| string(text))
 }
 
 fn convert_to(text: &str, of: ValueType, mark: DecimalMark) -> Result<String, String> {
@@ -103,21 +87,19 @@ fn convert_to(text: &str, of: ValueType, mark: DecimalMark) -> Result<String, St
             let has_fraction = json.contains('.') && !json.contains(['e', 'E']);
             Ok(string(if has_fraction { json.trim_end_matches('0').trim_end_matches('.') } else { &json }))
         }
-        ValueType::Date => {
-            let ns = iso_ns(text).filter(|_| text.len() == 10);
-            ns.map(|ns| (ns / DAY_NS).to_string()).ok_or_else(|| expected("a date such as 2026-07-01"))
-        }
-        ValueType::TimeOfDay { unit_ns } => {
-            let ns = iso_ns(&format!("1970-01-01T{text}")).filter(|_| !text.contains(['+', '-']));
-            let units = ns.map(|ns| (ns / i128::from(unit_ns)).to_string());
-            units.ok_or_else(|| expected("a time of day such as 12:00:30"))
-        }
-        ValueType::Timestamp { unit_ns } => Ok(instant_ns(text)?.div_euclid(unit_ns.into()).to_string()),
-        ValueType::TimestampText => {
-            let ns = instant_ns(text)?;
-            let time = calendar::to_rfc3339(Millis(ns.div_euclid(MILLISECOND_NS) as i64));
-            Ok(format!("\"{}{:06}Z\"", time.trim_end_matches('Z'), ns.rem_euclid(MILLISECOND_NS)))
-        }
+        ValueType::Date => match Time::parse(text) {
+            Ok(Time::Date(date)) => Ok(date.days().to_string()),
+            Ok(_) | Err(TimeError::Unknown) => Err(expected("a date such as 2026-07-01")),
+            Err(error) => Err(format!("{} {error}", quoted(text))),
+        },
+        ValueType::TimeOfDay { unit_ns } => match Time::parse(&format!("1970-01-01T{text}")) {
+            Ok(Time::Local(instant) | Time::Zoned { instant, offset_seconds: 0 }) => {
+                Ok((instant.ns_of_day() / unit_ns).to_string())
+            }
+            _ => Err(expected("a time of day such as 12:00:30")),
+        },
+        ValueType::Timestamp { unit_ns } => Ok(instant(text)?.ns().div_euclid(unit_ns.into()).to_string()),
+        ValueType::TimestampText => Ok(format!("\"{}\"", instant(text)?)),
         ValueType::Nested => {
             serde_json::from_str::<&RawValue>(text).map_err(|_| expected("valid JSON"))?;
             Ok(String::from_utf8_lossy(&compact(text)).into_owned())

@@ -1,15 +1,16 @@
 //! Turns each CSV row into a JSON object, whose members are named by the header.
 
-use std::collections::{HashMap, HashSet};
+use std::cell::RefCell;
+use std::collections::{BTreeMap, HashMap, HashSet};
 use std::io::{self, BufRead};
 
-use bytes::Bytes;
 use client::NewRecord;
 use schema_formats::layout::{Field, Layout, ValueType};
 
-use super::cells::{DecimalMark, convert, infer, string};
-use super::records::{Records, invalid, quoted};
-use super::rows::Rows;
+use super::cells::{DecimalMark, convert, string, write_string};
+use super::inference::{Candidates, Inferred, InferredTypes};
+use super::records::{Blocks, Records, invalid, quoted};
+use super::rows::{Cell, Rows};
 use super::time::record_timestamp;
 
 /// Number of names that an error lists.
@@ -39,7 +40,8 @@ pub(super) struct CsvOptions<'a> {
     pub(super) delimiter: Option<u8>,
     pub(super) decimal_mark: Option<DecimalMark>,
     pub(super) types: &'a [ColumnType],
-    pub(super) infers_types: bool,
+    /// Empty without `--infer-types`.
+    pub(super) inferred: &'a InferredTypes,
     pub(super) key_column: Option<&'a str>,
     pub(super) timestamp_column: Option<&'a str>,
     pub(super) key_layout: Option<Layout>,
@@ -60,6 +62,9 @@ struct Table {
     key: Option<(usize, KeyForm)>,
     timestamp: Option<usize>,
     mark: DecimalMark,
+    /// The value that is being written.
+    json: RefCell<Vec<u8>>,
+    blocks: Blocks,
 }
 
 struct Member {
@@ -67,6 +72,7 @@ struct Member {
     name: String,
     /// Empty if neither a schema nor an option gives a type.
     types: Vec<ValueType>,
+    inferred: Option<Inferred>,
 }
 
 enum KeyForm {
@@ -79,6 +85,30 @@ enum KeyForm {
 impl<'a> Csv<'a> {
     pub(super) fn new(source: Box<dyn BufRead>, options: CsvOptions<'a>) -> Self {
         Self { rows: Rows::new(source, options.delimiter), options, table: None }
+    }
+
+    /// Adds the cells of the untyped columns to `columns`. Invalid rows are left out, because the load reports them in their turn.
+    pub(super) fn survey(mut self, columns: &mut BTreeMap<String, Candidates>) {
+        let Ok(mut has_row) = self.advance() else { return };
+        let Some(table) = &self.table else { return };
+        let is_untyped =
+            |at: &usize| table.members[*at].as_ref().is_some_and(|member| member.types.is_empty());
+        let mut untyped: Vec<(usize, Candidates)> = (0..table.names.len())
+            .filter(is_untyped)
+            .map(|at| (at, columns.remove(&table.names[at]).unwrap_or_default()))
+            .collect();
+        while has_row {
+            if let Ok(cells) = self.rows.cells()
+                && table.check_width(&cells).is_ok()
+            {
+                untyped.iter_mut().for_each(|(at, column)| column.see(&cells[*at].text, self.rows.line));
+            }
+            has_row = self.rows.advance().unwrap_or(false);
+        }
+        for (at, mut column) in untyped {
+            column.has_semicolons |= self.rows.delimiter == Some(b';');
+            columns.insert(table.names[at].clone(), column);
+        }
     }
 }
 
@@ -98,7 +128,7 @@ impl Records for Csv<'_> {
 
     fn parse(&self, record: &mut NewRecord) -> Result<(), String> {
         let table = self.table.as_ref().ok_or("the header is missing")?;
-        table.fill(&self.rows.cells()?, self.options.infers_types, record)
+        table.fill(&self.rows.cells()?, record)
     }
 }
 
@@ -151,49 +181,62 @@ impl Table {
             if types.is_some() && !used.insert(target) {
                 return Err(format!("two columns match the field {}", quoted(target)));
             }
-            members.push(types.map(|types| Member { name: string(target), types }));
+            let inferred = options.inferred.get(name).copied();
+            members.push(types.map(|types| Member { name: string(target), types, inferred }));
         }
         let key = key
             .map(|at| KeyForm::new(&names[at], options.key_layout.as_ref()).map(|form| (at, form)))
             .transpose()?;
         let usual_mark =
             if delimiter == Some(b';') { DecimalMark::DoubtfulPoint } else { DecimalMark::Point };
-        Ok(Self { names, members, key, timestamp, mark: options.decimal_mark.unwrap_or(usual_mark) })
+        let mark = options.decimal_mark.unwrap_or(usual_mark);
+        Ok(Self { names, members, key, timestamp, mark, json: RefCell::default(), blocks: Blocks::default() })
     }
 
-    fn fill(&self, cells: &[String], infers_types: bool, record: &mut NewRecord) -> Result<(), String> {
+    fn check_width(&self, cells: &[Cell<'_>]) -> Result<(), String> {
         let (found, expected) = (cells.len(), self.names.len());
         let is_unnamed = |at: usize| self.names.get(at).is_none_or(String::is_empty);
-        if found < expected || cells.iter().skip(expected).any(|cell| !cell.trim().is_empty()) {
+        if found < expected || cells.iter().skip(expected).any(|cell| !cell.text.trim().is_empty()) {
             return Err(format!(
                 "the row has {found} cells, and the header names {expected}: quote cells that contain the delimiter, and remove any title above the header"
             ));
         }
-        if let Some(at) = (0..expected).find(|at| is_unnamed(*at) && !cells[*at].trim().is_empty()) {
+        if let Some(at) = (0..expected).find(|at| is_unnamed(*at) && !cells[*at].text.trim().is_empty()) {
             return Err(format!("column {} has a value, but no name in the header", at + 1));
         }
+        Ok(())
+    }
+
+    fn fill(&self, cells: &[Cell<'_>], record: &mut NewRecord) -> Result<(), String> {
+        self.check_width(cells)?;
         let in_column =
             |at: usize| move |reason: String| format!("column {}: {reason}", quoted(&self.names[at]));
-        let mut json = String::from("{");
+        let json = &mut *self.json.borrow_mut();
+        json.clear();
+        json.push(b'{');
         for (at, (member, cell)) in self.members.iter().zip(cells).enumerate() {
             let Some(member) = member else { continue };
-            let value = if infers_types && member.types.is_empty() {
-                Some(infer(cell, self.mark))
-            } else {
-                convert(cell, &member.types, self.mark).map_err(in_column(at))?
-            };
-            if let Some(value) = value {
-                let comma = if json.len() > 1 { "," } else { "" };
-                json.extend([comma, member.name.as_str(), ":", value.as_str()]);
+            let start = json.len();
+            json.extend((start > 1).then_some(b','));
+            json.extend_from_slice(member.name.as_bytes());
+            json.push(b':');
+            match (member.inferred, &member.types[..]) {
+                (Some(inferred), _) => inferred.write(cell, json).map_err(in_column(at))?,
+                (None, [] | [ValueType::String]) => write_string(&cell.text, json),
+                (None, types) => match convert(&cell.text, types, self.mark).map_err(in_column(at))? {
+                    Some(value) => json.extend_from_slice(value.as_bytes()),
+                    None => json.truncate(start),
+                },
             }
         }
-        json.push('}');
-        record.value = Some(json.into());
+        json.push(b'}');
+        record.value = Some(self.blocks.copy(json));
         if let Some((at, form)) = &self.key {
-            record.key = form.key(&cells[*at], self.mark).map_err(in_column(*at))?.map(Bytes::from);
+            let key = form.key(&cells[*at].text, self.mark).map_err(in_column(*at))?;
+            record.key = key.map(|key| self.blocks.copy(key.as_bytes()));
         }
         if let Some(at) = self.timestamp {
-            record.timestamp = Some(record_timestamp(&cells[at]).map_err(in_column(at))?);
+            record.timestamp = Some(record_timestamp(&cells[at].text).map_err(in_column(at))?);
         }
         Ok(())
     }
@@ -209,7 +252,7 @@ impl KeyForm {
         let names = Names::new(fields.iter().map(|field| &*field.name));
         let missing = || format!("the key schema has no field {}; it has {}", quoted(column), names.list());
         let field = &fields[names.find(column).ok_or_else(missing)?];
-        Ok(Self::Object(Member { name: string(&field.name), types: field.types.clone() }))
+        Ok(Self::Object(Member { name: string(&field.name), types: field.types.clone(), inferred: None }))
     }
 
     /// Returns `None` for an empty cell.
@@ -218,7 +261,7 @@ impl KeyForm {
             _ if cell.is_empty() => Ok(None),
             Self::Text => Ok(Some(cell.to_owned())),
             Self::Json(types) => convert(cell, types, mark),
-            Self::Object(Member { name, types }) => {
+            Self::Object(Member { name, types, .. }) => {
                 Ok(convert(cell, types, mark)?.map(|value| format!("{{{name}:{value}}}")))
             }
         }

@@ -63,12 +63,12 @@ impl Documents {
         }
     }
 
-    /// Returns the next significant byte without consuming it. Concatenated files may have byte order marks between documents.
+    /// Returns the next significant byte without consuming it.
     fn skip_blanks(&mut self) -> io::Result<Option<u8>> {
         loop {
             match self.source.fill_buf()?.first().copied() {
                 Some(b'\n') => self.next_line += 1,
-                Some(b' ' | b'\t' | b'\r' | RECORD_SEPARATOR | 0xef | 0xbb | 0xbf) => {}
+                Some(b' ' | b'\t' | b'\r' | RECORD_SEPARATOR) => {}
                 other => return Ok(other),
             }
             self.source.consume(1);
@@ -149,17 +149,9 @@ impl Scanner {
 
 /// Removes the white space between the tokens of valid JSON.
 pub(super) fn compact(json: &str) -> Vec<u8> {
-    let (mut is_in_string, mut is_escaped) = (false, false);
-    let kept = json.bytes().filter(|byte| {
-        match byte {
-            _ if is_escaped => is_escaped = false,
-            b'\\' => is_escaped = true,
-            b'"' => is_in_string = !is_in_string,
-            _ => {}
-        }
-        is_in_string || !byte.is_ascii_whitespace()
-    });
-    kept.collect()
+    let mut compact = String::with_capacity(json.len());
+    values::json::write_compact(json, &mut compact);
+    compact.into_bytes()
 }
 
 /// Explains why the document that starts on `line` is invalid.
@@ -178,7 +170,10 @@ pub(super) fn syntax_error(json: &str, line: u64, error: &serde_json::Error) -> 
         [b'`', ..] => "; remove the Markdown code fence",
         [b'/' | b'#', ..] => "; JSON has no comments",
         [b',', ..] => "; documents outside an array are not separated by commas",
-        _ if json.contains('\0') => "; it has NUL bytes: if the input is UTF-16, pass --encoding utf-16le",
+        [0xef, 0xbb, 0xbf, ..] => "; a byte order mark is within the input: pass each file with --file",
+        _ if json.contains('\0') => {
+            "; it has NUL bytes: pass --encoding utf-16le for UTF-16, or convert UTF-32"
+        }
         _ => "",
     };
     if error.is_eof() {

@@ -16,6 +16,7 @@ use clap::ValueEnum;
 use client::NewRecord;
 use schema_formats::json::Json;
 use serde_json::value::RawValue;
+use values::time::{MILLISECOND_NS, unix_unit_ns};
 
 use super::documents::{compact, syntax_error};
 use super::records::{quoted, utf_8};
@@ -142,6 +143,15 @@ impl<'a> Envelope<'a> {
     fn timestamp(&self, name: &str) -> Result<Option<i64>, String> {
         let json = self.get(name);
         match (json.parse::<i64>(), serde_json::from_str::<Option<String>>(json)) {
+            // A record that a tool printed has an offset, and keeps any timestamp.
+            (Ok(count), _)
+                if !self.has("offset")
+                    && unix_unit_ns(count.into()).is_some_and(|unit| unit != MILLISECOND_NS) =>
+            {
+                Err(format!(
+                    "{name} {count} does not look like milliseconds: if it is another unit, write it in quotes"
+                ))
+            }
             (Ok(ms), _) => Ok(Some(ms).filter(|ms| *ms >= 0)),
             (_, Ok(text)) => text
                 .as_deref()

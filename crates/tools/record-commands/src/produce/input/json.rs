@@ -1,6 +1,5 @@
 //! JSON input: documents that are values, and documents that describe a whole record.
 
-use std::collections::HashMap;
 use std::io::{self, BufRead};
 
 use bytes::Bytes;
@@ -11,9 +10,6 @@ use super::documents::{Documents, compact, syntax_error};
 use super::envelope::{self, EnvelopeOptions};
 use super::records::{Records, quoted, utf_8};
 use super::time::record_timestamp;
-
-/// The years 2001 to 2286 in seconds. In milliseconds, they are the first months of 1970.
-const SECONDS: std::ops::Range<i64> = 1_000_000_000..10_000_000_000;
 
 #[derive(Clone, Copy, Debug)]
 pub(super) enum JsonOptions<'a> {
@@ -68,25 +64,25 @@ impl Records for Json<'_> {
         record.value = Some(compact(text).into());
         Ok(())
     }
-
-    fn warning(&self, record: &NewRecord) -> Option<&'static str> {
-        let is_suspect = matches!(self.options, JsonOptions::Envelopes(_))
-            && record.timestamp.is_some_and(|ms| SECONDS.contains(&ms));
-        is_suspect.then_some(
-            "the timestamp looks like seconds, but is written as milliseconds: a time in 1970, which retention may delete at once",
-        )
-    }
 }
 
 /// Returns the JSON of a member. A path such as `customer.id` descends, unless a member has that very name.
 fn find<'a>(mut json: &'a str, mut path: &str) -> Option<&'a str> {
     loop {
-        let members: HashMap<String, &'a RawValue> = serde_json::from_str(json).ok()?;
-        if let Some(&found) = members.get(path) {
-            return Some(found.get());
+        let parts = path.split_once('.');
+        let mut whole = None;
+        let mut parent = None;
+        values::json::for_each_field(json, |name, member| {
+            if name == path {
+                whole = Some(member);
+            } else if parts.is_some_and(|(first, _)| first == name) {
+                parent = Some(member);
+            }
+        });
+        if whole.is_some() {
+            return whole;
         }
-        let (first, rest) = path.split_once('.')?;
-        (json, path) = (members.get(first).copied()?.get(), rest);
+        (json, path) = (parent?, parts?.1);
     }
 }
 

@@ -1,15 +1,12 @@
-//! Records that end at a delimiter, or at the end of their file. Their bytes are not interpreted.
+//! Records that end at a delimiter, or at the end of their file.
 
-use std::cell::RefCell;
 use std::io::{self, BufRead, Read as _};
 
-use bytes::{Bytes, BytesMut};
+use bytes::Bytes;
 use client::NewRecord;
 use memchr::memmem;
 
-use super::records::{RECORD_BYTES_MAX, Records, quoted, too_large};
-
-const BLOCK_BYTES: usize = 32 << 10;
+use super::records::{Blocks, RECORD_BYTES_MAX, Records, quoted, too_large, utf_8};
 
 /// A delimiter from the command line, with its escapes resolved. Never empty.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -60,15 +57,13 @@ pub(super) struct LineOptions<'a> {
     pub(super) is_binary: bool,
     /// Whether the values are JSON for a schema, so that a blank line cannot be one.
     pub(super) is_json: bool,
-    pub(super) encoding_warning: Option<&'static str>,
 }
 
 pub(super) struct Lines<'a> {
     source: Box<dyn BufRead>,
     options: LineOptions<'a>,
     current: Vec<u8>,
-    /// The unused rest of the block that keys and values are copied into.
-    block: RefCell<BytesMut>,
+    blocks: Blocks,
     /// Number of records and blank lines that were read.
     count: u64,
     is_at_end: bool,
@@ -76,7 +71,7 @@ pub(super) struct Lines<'a> {
 
 impl<'a> Lines<'a> {
     pub(super) fn new(source: Box<dyn BufRead>, options: LineOptions<'a>) -> Self {
-        Self { source, options, current: Vec::new(), block: RefCell::default(), count: 0, is_at_end: false }
+        Self { source, options, current: Vec::new(), blocks: Blocks::default(), count: 0, is_at_end: false }
     }
 
     /// Reads up to the next delimiter and drops it, or reads to the end of the input.
@@ -97,14 +92,18 @@ impl<'a> Lines<'a> {
         if self.current.len() > RECORD_BYTES_MAX { Err(too_large()) } else { Ok(()) }
     }
 
-    /// Many records share one allocation, because another thread frees them, which is slow.
-    fn copy(&self, bytes: &[u8]) -> Bytes {
-        let mut block = self.block.borrow_mut();
-        if block.capacity() < bytes.len() {
-            *block = BytesMut::with_capacity(bytes.len().max(BLOCK_BYTES));
+    /// Copies a key or value, which must be text unless the input is binary.
+    fn copy(&self, bytes: &[u8]) -> Result<Bytes, String> {
+        if !self.options.is_binary {
+            utf_8(bytes).map_err(|reason| reason + ", or --encoding binary")?;
+            if self.line().is_some() && memchr::memchr(0, bytes).is_some() {
+                return Err(
+                    "the line has NUL bytes: pass --encoding binary, or --encoding utf-16le for UTF-16"
+                        .to_owned(),
+                );
+            }
         }
-        block.extend_from_slice(bytes);
-        block.split().freeze()
+        Ok(self.blocks.copy(bytes))
     }
 
     /// Returns whether the current text is blank, and could only be rejected as a record.
@@ -149,28 +148,19 @@ impl Records for Lines<'_> {
 
     fn parse(&self, record: &mut NewRecord) -> Result<(), String> {
         let mut value = &self.current[..];
+        if !self.options.is_binary && self.line() == Some(1) && self.is_at_end && value.contains(&b'\r') {
+            return Err(
+                r"the input has CR but no LF: pass --delimiter '\r' to split it, or --encoding binary"
+                    .to_owned(),
+            );
+        }
         if let Some(delimiter) = self.options.key_delimiter {
             let missing = || format!("missing {} after the key", quoted(&String::from_utf8_lossy(delimiter)));
             let at = memmem::find(value, delimiter).ok_or_else(missing)?;
-            record.key = Some(self.copy(&value[..at]));
+            record.key = Some(self.copy(&value[..at])?);
             value = &value[at + delimiter.len()..];
         }
-        record.value = Some(self.copy(value));
+        record.value = Some(self.copy(value)?);
         Ok(())
-    }
-
-    fn warning(&self, _: &NewRecord) -> Option<&'static str> {
-        if self.options.is_binary || self.options.encoding_warning.is_some() {
-            return self.options.encoding_warning;
-        }
-        if std::str::from_utf8(&self.current).is_err() {
-            return Some(
-                "the record is not UTF-8 and is written unchanged; pass --encoding iso-8859-1 to convert text, or --encoding binary",
-            );
-        }
-        let is_only_line = self.line() == Some(1) && self.is_at_end;
-        (is_only_line && self.current.contains(&b'\r')).then_some(
-            r"the input has CR but no LF, and is written as one record; pass --delimiter '\r' to split it, or --encoding binary",
-        )
     }
 }

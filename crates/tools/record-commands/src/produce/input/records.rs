@@ -1,11 +1,14 @@
 //! The interface of the input formats.
 
+use std::cell::RefCell;
 use std::io;
 
+use bytes::{Bytes, BytesMut};
 use client::NewRecord;
 
 /// Maximum size of one record in the input. No broker accepts a record this large.
 pub(super) const RECORD_BYTES_MAX: usize = 128 << 20;
+const BLOCK_BYTES: usize = 32 << 10;
 /// Number of characters of a value that an error quotes.
 const QUOTED_CHARS_MAX: usize = 60;
 
@@ -19,10 +22,23 @@ pub(super) trait Records {
 
     /// Parses the current record into `record`, which has the values from the command line.
     fn parse(&self, record: &mut NewRecord) -> Result<(), String>;
+}
 
-    /// Returns a warning about the current record, which was parsed into `_record`.
-    fn warning(&self, _record: &NewRecord) -> Option<&'static str> {
-        None
+/// Memory that many records share, because another thread frees them, which is slow.
+#[derive(Default)]
+pub(super) struct Blocks {
+    /// The unused rest of the current block.
+    rest: RefCell<BytesMut>,
+}
+
+impl Blocks {
+    pub(super) fn copy(&self, bytes: &[u8]) -> Bytes {
+        let mut rest = self.rest.borrow_mut();
+        if rest.capacity() < bytes.len() {
+            *rest = BytesMut::with_capacity(bytes.len().max(BLOCK_BYTES));
+        }
+        rest.extend_from_slice(bytes);
+        rest.split().freeze()
     }
 }
 
@@ -45,7 +61,7 @@ pub(super) fn utf_8(bytes: &[u8]) -> Result<&str, String> {
     std::str::from_utf8(bytes).map_err(|error| {
         let byte = bytes[error.valid_up_to()];
         format!(
-            "byte {byte:#04x} is not valid UTF-8: pass the input's encoding, such as --encoding iso-8859-1"
+            "byte {byte:#04x} is not valid UTF-8: pass the input's encoding, such as --encoding windows-1252"
         )
     })
 }

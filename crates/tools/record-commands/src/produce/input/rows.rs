@@ -2,6 +2,7 @@
 //!
 //! `csv` and `csv-core` accept an unclosed or stray quote, which merges rows, and hide their state; a check would need this same parser.
 
+use std::borrow::Cow;
 use std::io::{self, BufRead};
 
 use super::records::{RECORD_BYTES_MAX, invalid, quoted, too_large, utf_8};
@@ -15,12 +16,22 @@ pub(super) struct Rows {
     pub(super) delimiter: Option<u8>,
     /// Whether every delimiter of the header is followed by a space, which then belongs to no cell.
     is_spaced: bool,
+    /// Whether every name in the header has quotes.
+    has_quoted_header: bool,
+    /// The number of cells in the header.
+    width: usize,
     /// The current row, with LF for each line end within quotes.
     current: Vec<u8>,
     /// The line on which the current row starts.
     pub(super) line: u64,
     lines_read: u64,
     follows_cr: bool,
+}
+
+pub(super) struct Cell<'a> {
+    pub(super) text: Cow<'a, str>,
+    /// Whether it has quotes, unless the file has them around every cell.
+    pub(super) is_quoted: bool,
 }
 
 /// The position within a cell.
@@ -52,6 +63,8 @@ impl Rows {
             source,
             delimiter,
             is_spaced: true,
+            has_quoted_header: false,
+            width: 0,
             current: Vec::new(),
             line: 1,
             lines_read: 0,
@@ -74,7 +87,7 @@ impl Rows {
         }
         if self.current.contains(&0) {
             return Err(invalid(
-                "the header has NUL bytes: the input is binary, or needs --encoding utf-16le",
+                "the header has NUL bytes: the input is binary or UTF-32, or needs --encoding utf-16le",
             ));
         }
         if self.delimiter.is_none() {
@@ -88,7 +101,10 @@ impl Rows {
             }
             self.delimiter = found.first().copied();
         }
-        let names = self.cells().map_err(invalid)?;
+        let cells = self.cells().map_err(invalid)?;
+        let names: Vec<String> = cells.iter().map(|cell| cell.text.trim().to_owned()).collect();
+        self.has_quoted_header = cells.iter().all(|cell| cell.is_quoted);
+        self.width = names.len();
         // Otherwise the lines of a preamble would be written as rows, up to the real header.
         if self.delimiter.is_none() && names.iter().any(|name| name.starts_with('#') || name.contains(": ")) {
             return Err(invalid(format!(
@@ -99,7 +115,7 @@ impl Rows {
         let next_bytes: Vec<u8> =
             after_delimiters.filter_map(|(at, _)| self.current.get(at + 1).copied()).collect();
         self.is_spaced = !next_bytes.is_empty() && next_bytes.iter().all(|byte| *byte == b' ');
-        Ok(Some(names.iter().map(|name| name.trim().to_owned()).collect()))
+        Ok(Some(names))
     }
 
     /// Reads the next row that has any content. Returns false at the end of the input.
@@ -133,20 +149,29 @@ impl Rows {
     fn read_row(&mut self) -> io::Result<bool> {
         self.current.clear();
         let mut quoting = Quoting::Start;
-        while let Some(byte) = self.source.fill_buf()?.first().copied() {
-            self.source.consume(1);
-            let is_line_end = matches!(byte, b'\n' | b'\r');
-            if std::mem::replace(&mut self.follows_cr, byte == b'\r') && byte == b'\n' {
+        loop {
+            let chunk = self.source.fill_buf()?;
+            let Some(first) = chunk.first() else { break };
+            if std::mem::take(&mut self.follows_cr) && *first == b'\n' {
+                self.source.consume(1);
                 continue;
             }
-            self.lines_read += u64::from(is_line_end);
-            if is_line_end && quoting != Quoting::Open {
-                return Ok(true);
-            }
-            quoting = quoting.after(byte, self.is_delimiter(byte), self.is_spaced);
-            self.current.push(if is_line_end { b'\n' } else { byte });
+            let end = memchr::memchr2(b'\n', b'\r', chunk);
+            let line_end = end.map(|at| chunk[at]);
+            let start = self.current.len();
+            self.current.extend_from_slice(&chunk[..end.unwrap_or(chunk.len())]);
+            self.source.consume(self.current.len() - start + usize::from(end.is_some()));
             if self.current.len() > RECORD_BYTES_MAX {
                 return Err(too_large());
+            }
+            quoting = self.quoting_after(quoting, &self.current[start..]);
+            if let Some(line_end) = line_end {
+                self.follows_cr = line_end == b'\r';
+                self.lines_read += 1;
+                if quoting != Quoting::Open {
+                    return Ok(true);
+                }
+                self.current.push(b'\n');
             }
         }
         if quoting == Quoting::Open {
@@ -157,28 +182,42 @@ impl Rows {
         Ok(false)
     }
 
+    /// Returns the state after some bytes. Between two quotes, only the last byte and any spaces after it matter.
+    fn quoting_after(&self, mut quoting: Quoting, bytes: &[u8]) -> Quoting {
+        let mut start = 0;
+        for end in memchr::memchr_iter(b'"', bytes).chain([bytes.len()]) {
+            let last = start + bytes[start..end].iter().rposition(|byte| *byte != b' ').unwrap_or(0);
+            start = bytes.len().min(end + 1);
+            for byte in &bytes[last..start] {
+                quoting = quoting.after(*byte, self.is_delimiter(*byte), self.is_spaced);
+            }
+        }
+        quoting
+    }
+
     /// Splits the current row.
-    pub(super) fn cells(&self) -> Result<Vec<String>, String> {
+    pub(super) fn cells(&self) -> Result<Vec<Cell<'_>>, String> {
         let mut rest = utf_8(&self.current)?;
         let is_delimiter =
             |character: char| u8::try_from(character).is_ok_and(|byte| self.is_delimiter(byte));
         let is_padding = |character: char| character == ' ' && !is_delimiter(character);
-        let mut cells = Vec::new();
+        let mut cells = Vec::with_capacity(self.width);
         loop {
             if self.is_spaced {
                 rest = rest.trim_start_matches(is_padding);
             }
             if let Some(inner) = rest.strip_prefix('"') {
-                let (cell, after) = unquote(inner).ok_or("a quote is not closed")?;
-                cells.push(cell);
+                let (text, after) = unquote(inner).ok_or("a quote is not closed")?;
+                cells.push(Cell { text, is_quoted: true });
                 rest = after.trim_start_matches(is_padding);
             } else {
-                let (cell, after) = rest.split_at(rest.find(is_delimiter).unwrap_or(rest.len()));
-                cells.push(cell.to_owned());
+                let end = rest.bytes().position(|byte| self.is_delimiter(byte));
+                let (text, after) = rest.split_at(end.unwrap_or(rest.len()));
+                cells.push(Cell { text: text.into(), is_quoted: false });
                 rest = after;
             }
             match rest.chars().next() {
-                None => return Ok(cells),
+                None => break,
                 Some(next) if !is_delimiter(next) => {
                     return Err(format!(
                         "{} follows a closing quote: a quote within a cell must be doubled",
@@ -193,17 +232,21 @@ impl Rows {
                 Some(next) => rest = &rest[next.len_utf8()..],
             }
         }
+        if self.has_quoted_header && cells.iter().all(|cell| cell.is_quoted) {
+            cells.iter_mut().for_each(|cell| cell.is_quoted = false);
+        }
+        Ok(cells)
     }
 }
 
 /// Returns the text up to the closing quote, and what follows that quote.
-fn unquote(mut rest: &str) -> Option<(String, &str)> {
-    let mut cell = String::new();
-    loop {
-        let (part, after) = rest.split_once('"')?;
-        cell.push_str(part);
-        let Some(after) = after.strip_prefix('"') else { return Some((cell, after)) };
-        cell.push('"');
-        rest = after;
+fn unquote(text: &str) -> Option<(Cow<'_, str>, &str)> {
+    let mut quotes = memchr::memchr_iter(b'"', text.as_bytes());
+    let first = quotes.next()?;
+    let mut end = first;
+    while text[end + 1..].starts_with('"') {
+        end = quotes.nth(1)?;
     }
+    let cell = &text[..end];
+    Some((if end == first { cell.into() } else { cell.replace("\"\"", "\"").into() }, &text[end + 1..]))
 }

@@ -10,12 +10,12 @@ struct Line {
     args: InputArgs,
 }
 
-/// Returns one byte at a time, like a slow pipe, after a first read from which the encoding can be detected.
+/// Returns one byte at a time, like a slow pipe.
 struct Trickle(io::Cursor<Vec<u8>>);
 
 impl Read for Trickle {
     fn read(&mut self, out: &mut [u8]) -> io::Result<usize> {
-        let length = out.len().min(if self.0.position() == 0 { 17 } else { 1 });
+        let length = out.len().min(1);
         self.0.read(&mut out[..length])
     }
 }
@@ -23,27 +23,26 @@ impl Read for Trickle {
 fn input(options: &str) -> Input {
     let args = Line::parse_from(std::iter::once("produce").chain(options.split_whitespace())).args;
     args.check().unwrap();
-    Input {
-        args,
-        template: NewRecord::default(),
-        encoders: Vec::new(),
-        skip: Skip::default(),
-        is_quiet: true,
-    }
+    Input { args, template: NewRecord::default(), encoders: Vec::new(), skip: Skip::default() }
 }
 
 fn read_with(input: &Input, bytes: &[u8]) -> Result<Vec<NewRecord>, String> {
-    read_from(input, None, bytes)
+    let at_once = read_from(input, || Box::new(io::Cursor::new(bytes.to_vec())));
+    let trickled = read_from(input, || Box::new(Trickle(io::Cursor::new(bytes.to_vec()))));
+    assert_eq!(at_once.as_deref().map(shown), trickled.as_deref().map(shown));
+    at_once
 }
 
-fn read_from(input: &Input, file: Option<&str>, bytes: &[u8]) -> Result<Vec<NewRecord>, String> {
+fn read_from(input: &Input, open: impl Fn() -> Box<dyn Read>) -> Result<Vec<NewRecord>, String> {
+    let mut cursor = Cursor::default();
+    if input.args.infer_types {
+        cursor.inferred = input.infer([Ok(open())].into_iter()).map_err(|failure| failure.message)?;
+    }
     let mut records = Vec::new();
-    let source = Box::new(Trickle(io::Cursor::new(bytes.to_vec())));
-    let read =
-        input.read_source(file.map(Arc::from).as_ref(), source, &mut Cursor::default(), &mut |found| {
-            records.push(found.record);
-            true
-        });
+    let read = input.read_source(None, open(), &mut cursor, &mut |found| {
+        records.push(found.record);
+        true
+    });
     read.map_err(|stop| stop.failure.message)?;
     Ok(records)
 }
@@ -95,78 +94,51 @@ fn every_format_reads_the_same_in_every_encoding() {
             &utf_16(&marked, u16::to_be_bytes),
             padded.as_bytes(),
         ] {
-            assert_eq!(shown(&read_from(&input(options), Some("file"), bytes).unwrap()), clean, "{options}");
-            let on_stdin = if options == "-K :" { "-K : --encoding utf-8" } else { options };
-            assert_eq!(read(on_stdin, bytes), clean, "{options}");
+            assert_eq!(read(options, bytes), clean, "{options}");
         }
         for (name, bytes) in
             [("utf-16le", utf_16(text, u16::to_le_bytes)), ("utf-16be", utf_16(text, u16::to_be_bytes))]
         {
             let option = format!("--encoding {name}");
             assert_eq!(read(&format!("{options} {option}"), &bytes), clean);
-            if options != "-K :" {
-                assert_eq!(read(options, bytes), clean, "{options}");
-            }
+            assert_refused(options, bytes, "--encoding");
         }
         let text = text.replace('😀', "€");
         let latin_1: Vec<u8> = text.chars().map(|c| u8::try_from(c).unwrap_or(0x80)).collect();
         assert_eq!(read(&format!("{options} --encoding ISO-8859-1"), &latin_1), read(options, text));
-        if options != "-K :" {
-            assert_refused(options, latin_1, "--encoding iso-8859-1");
-        }
+        assert_refused(options, latin_1, "--encoding windows-1252");
     }
     assert_refused(
         "--csv",
         b"\xff\xfea\0\n\x001\0\n\0\0\xdc",
-        "line 3 (record 2): the input is not valid UTF-16",
+        "line 3 (record 2): the input is not valid UTF-16LE: pass its encoding with --encoding",
     );
     assert_refused("--csv", b"\xff\xfe\0\0a\0\0\0", "UTF-32");
 }
 
-/// Returns the warning about the first record.
-fn warning(options: &str, is_file: bool, bytes: &[u8]) -> &'static str {
-    let (input, mut record) = (input(options), NewRecord::default());
-    let mut records = input.open(Box::new(io::Cursor::new(bytes.to_vec())), is_file).unwrap();
-    assert!(records.advance().unwrap());
-    records.parse(&mut record).unwrap();
-    records.warning(&record).unwrap_or_default()
-}
-
 #[test]
-fn doubtful_lines_are_written_unchanged_with_a_warning() {
-    for (line, is_converted_in_file, fix) in [
-        ("\u{feff}text".as_bytes().to_vec(), true, "--encoding utf-8"),
-        (utf_16("\u{feff}text", u16::to_le_bytes), true, "--encoding utf-16le"),
-        (utf_16("\u{feff}text", u16::to_be_bytes), true, "--encoding utf-16be"),
-        (utf_16("text", u16::to_le_bytes), false, "--encoding utf-16le"),
-        (utf_16("text", u16::to_be_bytes), false, "--encoding utf-16be"),
-        (b"S\xfcd".to_vec(), false, "--encoding iso-8859-1"),
-        (b"a\rb".to_vec(), false, r"--delimiter '\r'"),
+fn lines_that_are_not_text_need_an_encoding() {
+    for (line, fix) in [
+        (&b"t\0e\0x\0t\0"[..], "line 1: the line has NUL bytes"),
+        (b"S\xfcd", "line 1: byte 0xfc is not valid UTF-8"),
+        (b"a\rb", r"--delimiter '\r'"),
     ] {
-        for file in [None, Some("file")] {
-            let records = read_from(&input(""), file, &line).unwrap();
-            let values: Vec<&[u8]> = records.iter().filter_map(|record| record.value.as_deref()).collect();
-            let wording = warning("", file.is_some(), &line);
-            if file.is_some() && is_converted_in_file {
-                assert_eq!((values, wording), (vec![&b"text"[..]], ""));
-            } else {
-                assert_eq!(values, [&line[..]]);
-                assert!(wording.contains(fix), "{fix}: {wording}");
-            }
-        }
-        assert_eq!(warning("--encoding binary", false, &line), "");
+        assert_refused("", line, fix);
+        let records = read_with(&input("--encoding binary"), line).unwrap();
+        assert_eq!(records.iter().filter_map(|record| record.value.as_deref()).collect::<Vec<_>>(), [line]);
     }
     assert_eq!(read("", "a\rb\r\nc\r"), ["~=a\rb", "~=c"]);
-    assert_eq!(warning("", false, b"a\rb\r\n"), "");
+    assert_eq!(read("--encoding shift_jis", b"\x93\x8c\x8b\x9e\n"), ["~=東京"]);
+    assert_refused("--json-values", "\u{feff}{}\n\u{feff}{}\n", "a byte order mark is within the input");
 }
 
 #[test]
 fn json_records_keep_any_timestamp_and_character() {
     for (ms, expected) in [(0, "~=1@0"), (1234, "~=1@1234"), (1_700_000_000, "~=1@1700000000"), (-1, "~=1")] {
-        let line = format!(r#"{{"value":1,"timestamp":{ms}}}"#);
-        assert_eq!(read("--json", &line), [expected]);
-        assert_eq!(warning("--json", false, line.as_bytes()).contains("seconds"), ms == 1_700_000_000);
+        assert_eq!(read("--json", format!(r#"{{"offset":0,"value":1,"timestamp":{ms}}}"#)), [expected]);
     }
+    assert_refused("--json", r#"{"value":1,"timestamp":1700000000}"#, "does not look like milliseconds");
+    assert_eq!(read("--json", r#"{"value":1,"timestamp":"1700000000"}"#), ["~=1@1700000000000"]);
     assert_eq!(read("--json", r#"{"topic":"t","offset":3,"headers":[],"value":"\ufffd"}"#), ["~=\u{fffd}"]);
 }
 
@@ -202,7 +174,7 @@ fn delimiters_take_escapes_and_binary_input_stays_exact() {
     assert_eq!(read(r"-D \0", "a\0b\0c\0d\0e\r\n\0"), ["~=a", "~=b", "~=c", "~=d", "~=e\r\n"]);
     assert_eq!(read(r"-D \x1e -K \x1f", "k\x1fv\n1\x1e\n"), ["k=v\n1"]);
     assert_eq!(read("-D ;;", "a;b;;c;"), ["~=a;b", "~=c;"]);
-    assert_eq!(read("", b"\xff\xfe\x01\x02\n"), [r"~=\xff\xfe\x01\x02"]);
+    assert_eq!(read("--encoding binary", b"\xff\xfe\x01\x02\n"), [r"~=\xff\xfe\x01\x02"]);
     assert_eq!(read("--encoding binary", "\u{feff}a\r\n"), ["~=\u{feff}a\r"]);
     assert_eq!(read("--whole-file", "\u{feff}a\r\nb\n"), ["~=\u{feff}a\r\nb\n"]);
     assert_eq!(read("--whole-file", ""), ["~="]);
@@ -238,7 +210,7 @@ fn json_records_of_ottla_kcat_and_rpk_are_read() {
         (r#"{"id":1}"#, "--json-values"),
         ("5", "--json-values"),
         (r#"{"value":1,"partition":"x"}"#, "partition is"),
-        (r#"{"value":1,"timestamp":"01/02/2026"}"#, "is not a time"),
+        (r#"{"value":1,"timestamp":"01/02/2026"}"#, "is ambiguous"),
         (r#"{"value":1,"headers":5}"#, "headers must be"),
         (r#"{"value":1,"headers":["a"]}"#, "headers must be"),
         (r#"{"value":{"base64":"?"}}"#, "base64"),
@@ -340,6 +312,64 @@ fn csv_cells_become_numbers_only_where_nothing_is_lost() {
     }
     for cell in ["46204", "01/02/2026", "2026-02-30", "2026-07-01T12:00 CET", "now", "1969-01-01"] {
         assert_refused("--csv --timestamp-column t", format!("t\n{cell}\n"), "column \"t\"");
+    }
+}
+
+/// Returns the JSON of the first column's cells.
+fn inferred(options: &str, csv: &str) -> String {
+    let rows = read(&format!("--csv --infer-types {options}"), csv);
+    let first = |row: &String| {
+        let mut members = Vec::new();
+        values::json::for_each_field(&row[2..], |_, json| members.push(json));
+        members[0].to_owned()
+    };
+    rows.iter().map(first).collect::<Vec<_>>().join(" ")
+}
+
+#[test]
+fn a_column_has_one_type() {
+    for (csv, expected) in [
+        ("zip,b\n10115,x\n01067,x\n", r#""10115" "01067""#),
+        ("id,b\n1,x\n1234567890123456,x\n", r#""1" "1234567890123456""#),
+        ("a,b\n1,x\ntrue,x\n", r#""1" "true""#),
+        ("paid,b\nt,x\nf,x\n,x\nFalse,x\n", "true false null false"),
+        ("sex,b\nf,x\nm,x\n", r#""f" "m""#),
+        ("note,b\n,x\n\"\",x\nx,x\n", r#"null "" "x""#),
+        ("\"note\",\"b\"\n\"\",\"x\"\n\"x\",\"x\"\n", r#"null "x""#),
+        (
+            "a,b\n40.922326123456789,x\n1e-05,x\n-.5,x\n 7 ,x\n\"\",x\n",
+            "40.922326123456789 1e-05 -0.5 7 null",
+        ),
+        ("a,b\n1.234,x\n", "1.234"),
+        ("a,b\n\"1,234.50\",x\n\"2,000\",x\n", "1234.50 2000"),
+        ("a;b\n1.234;x\n12,50;x\n", "1234 12.50"),
+        ("a;b\n1,234;0,5\n", "1.234"),
+        ("a;b\n1.234;0.5\n", "1.234"),
+        ("a;b\n1.5;x\n2,5;x\n", r#""1.5" "2,5""#),
+        ("host;b\n192.168.100.200;0,5\n", r#""192.168.100.200""#),
+    ] {
+        assert_eq!(inferred("", csv), expected, "{csv}");
+    }
+    for csv in
+        ["a;b\n1;x\n1.234;x\n", "a;b\n1;x\n1,234;x\n", "a;b\n1;x\n1.234;0,5\n", "a,b\n1,x\n\"1,234\",0.5\n"]
+    {
+        assert_refused("--csv --infer-types", csv, "line 3: column \"a\"");
+    }
+    assert_eq!(inferred("--decimal-mark ,", "a;b\n1.234;x\n"), "1234");
+    assert_eq!(inferred("--decimal-mark .", "a;b\n1.234;x\n"), "1.234");
+}
+
+#[tokio::test]
+async fn types_are_inferred_from_all_files_and_pipes() {
+    let dir = tempfile::tempdir().unwrap();
+    let [file, pipe] = ["file", "pipe"].map(|name| dir.path().join(name));
+    std::fs::write(&file, "zip,n\n10115,1\n").unwrap();
+    assert!(std::process::Command::new("mkfifo").arg(&pipe).status().unwrap().success());
+    let mut records =
+        input(&format!("--csv --infer-types -f {} -f {}", file.display(), pipe.display())).spawn();
+    std::fs::write(&pipe, "n,zip\n2,01067\n").unwrap();
+    for expected in [r#"~={"zip":"10115","n":1}"#, r#"~={"n":2,"zip":"01067"}"#] {
+        assert_eq!(shown(&[records.next().await.unwrap().unwrap().record]), [expected]);
     }
 }
 

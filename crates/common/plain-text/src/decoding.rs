@@ -1,10 +1,9 @@
-//! Turns bytes into text. A byte order mark decides, then the encoding that the user named, and otherwise the text is UTF-8.
+//! Decodes files and streams.
 
 use std::borrow::Cow;
 use std::{fmt, io};
 
-pub use encoding_rs::Encoding;
-use encoding_rs::{Decoder, DecoderResult, UTF_8};
+use encoding_rs::{Decoder, DecoderResult, Encoding, UTF_8};
 
 const BUFFER_BYTES: usize = 64 << 10;
 
@@ -38,18 +37,16 @@ pub fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, TextError> {
     let (encoding, mark_bytes) = Encoding::for_bom(bytes).unwrap_or((UTF_8, 0));
     let bytes = &bytes[mark_bytes..];
     encoding.decode_without_bom_handling_and_without_replacement(bytes).ok_or_else(|| {
-        let (text, _) = encoding.decode_without_bom_handling(bytes);
-        let valid = text.split(char::REPLACEMENT_CHARACTER).next().unwrap_or_default();
-        TextError { line: 1 + line_ends(valid.as_bytes()), encoding }
+        let mut reader = Reader::new(bytes, Some(encoding));
+        drop(io::copy(&mut reader, &mut io::sink()));
+        TextError { line: reader.line, encoding }
     })
 }
 
-/// Reads and [decodes](decode) a file.
-///
-/// # Errors
-/// The file cannot be read, or has a [`TextError`].
-pub fn read(path: impl AsRef<std::path::Path>) -> io::Result<String> {
-    Ok(decode(&std::fs::read(path)?)?.into_owned())
+/// Like [`decode`], with U+FFFD for invalid bytes. For files such as PEM, in which only ASCII has a meaning.
+#[must_use]
+pub fn decode_lossy(bytes: &[u8]) -> Cow<'_, str> {
+    UTF_8.decode(bytes).0
 }
 
 fn line_ends(text: &[u8]) -> u64 {
@@ -116,5 +113,35 @@ impl<R: io::BufRead> io::Read for Reader<R> {
 impl<R> fmt::Debug for Reader<R> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Reader").field("line", &self.line).finish_non_exhaustive()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::io::{BufReader, Read as _};
+
+    use super::*;
+
+    #[test]
+    fn a_mark_decides_and_is_dropped() {
+        let text = "\u{feff}Süd 😀\n";
+        let utf_16 = |unit: fn(u16) -> [u8; 2]| text.encode_utf16().flat_map(unit).collect::<Vec<u8>>();
+        for bytes in [text.into(), utf_16(u16::to_le_bytes), utf_16(u16::to_be_bytes)] {
+            assert_eq!(decode(&bytes).unwrap(), "Süd 😀\n");
+            let mut read = String::new();
+            let one_by_one = BufReader::with_capacity(1, &bytes[..]);
+            Reader::new(one_by_one, Some(encoding_rs::WINDOWS_1252)).read_to_string(&mut read).unwrap();
+            assert_eq!(read, "Süd 😀\n");
+        }
+    }
+
+    #[test]
+    fn an_error_names_its_line_and_follows_the_valid_text() {
+        let bytes = b"\xef\xbf\xbd\nb\nS\xfcd\n";
+        assert_eq!(decode(bytes).unwrap_err().to_string(), "line 3 is not valid UTF-8");
+        let mut read = Vec::new();
+        assert!(Reader::new(&bytes[..], None).read_to_end(&mut read).is_err());
+        assert_eq!(read, "\u{fffd}\nb\nS".as_bytes());
+        assert_eq!(decode(b"\xff\xfea\0\n\0b").unwrap_err().to_string(), "line 2 is not valid UTF-16LE");
     }
 }

@@ -4,21 +4,45 @@
 //! an odd number of backslashes continues on the next. `\t \n \r \f \uXXXX` are escapes, and any other `\x`
 //! is `x`.
 
+use std::borrow::Cow;
+
+use encoding_rs::{Encoding, UTF_8};
+
+use crate::decoding::TextError;
+
 /// One entry and the line on which it begins.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Entry {
-    pub(super) name: String,
-    pub(super) value: String,
-    pub(super) line: usize,
+pub struct Entry {
+    pub name: String,
+    pub value: String,
+    pub line: usize,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct SyntaxError {
-    pub(super) line: usize,
-    pub(super) what: &'static str,
+pub struct SyntaxError {
+    pub line: usize,
+    pub what: &'static str,
 }
 
-pub(super) fn parse(text: &str) -> Vec<Result<Entry, SyntaxError>> {
+/// Decodes a properties file. A line that is not UTF-8 is ISO-8859-1, which is Java's encoding for this format.
+///
+/// # Errors
+/// The file has the byte order mark of UTF-16, and is not valid in that encoding.
+pub fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, TextError> {
+    crate::decoding::decode(bytes).or_else(|error| {
+        if error.encoding != UTF_8 {
+            return Err(error);
+        }
+        let mark_bytes = Encoding::for_bom(bytes).map_or(0, |(_, length)| length);
+        let lines = bytes[mark_bytes..].split_inclusive(|byte| matches!(byte, b'\n' | b'\r'));
+        let line =
+            |line| str::from_utf8(line).map_or_else(|_| encoding_rs::mem::decode_latin1(line), Cow::from);
+        Ok(lines.map(line).collect::<String>().into())
+    })
+}
+
+#[must_use]
+pub fn parse(text: &str) -> Vec<Result<Entry, SyntaxError>> {
     let mut entries = Vec::new();
     let mut lines = text.lines().enumerate();
     while let Some((index, first)) = lines.next() {
@@ -50,7 +74,10 @@ pub fn read_properties(text: &str) -> Result<Vec<(String, String)>, String> {
 }
 
 /// Decodes a value whose lines need no backslash to continue. A line break without one is kept.
-pub(super) fn multiline_value(text: &str) -> Result<String, &'static str> {
+///
+/// # Errors
+/// An escape is incomplete.
+pub fn multiline_value(text: &str) -> Result<String, &'static str> {
     let mut joined = String::with_capacity(text.len());
     for line in text.lines() {
         joined.push_str(line.trim_start_matches(BLANKS));
@@ -148,6 +175,11 @@ mod tests {
             pairs("# no\n ! neither\nlist=a,\\\n   b,\\\n   c\nslash=x\\\\\nlast=1"),
             [pair("list", "a,b,c", 3), pair("slash", "x\\", 6), pair("last", "1", 7)]
         );
+    }
+
+    #[test]
+    fn a_latin_1_line_does_not_affect_the_others() {
+        assert_eq!(decode(b"\xef\xbb\xbf# \xfc\nrack=S\xc3\xbcd\n").unwrap(), "# ü\nrack=Süd\n");
     }
 
     #[test]
