@@ -141,8 +141,10 @@ impl Table {
             return Err(format!("the header has two columns named {}", quoted(twice)));
         }
         let column = |option: &str, name: &str| {
-            let missing =
-                || format!("{option}: the header has no column {}; it has {}", quoted(name), columns.list());
+            let fix = if names.len() == 1 { ": remove any title above the header" } else { "" };
+            let missing = || {
+                format!("{option}: the header has no column {}; it has {}{fix}", quoted(name), columns.list())
+            };
             columns.find(name).ok_or_else(missing)
         };
         let key = options.key_column.map(|name| column("--key-field", name)).transpose()?;

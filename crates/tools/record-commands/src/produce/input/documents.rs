@@ -171,6 +171,9 @@ pub(super) fn syntax_error(json: &str, line: u64, error: &serde_json::Error) -> 
         [b'/' | b'#', ..] => "; JSON has no comments",
         [b',', ..] => "; documents outside an array are not separated by commas",
         [0xef, 0xbb, 0xbf, ..] => "; a byte order mark is within the input: pass each file with --file",
+        _ if values::json::checked(json).is_some() => {
+            "; JSON has no NaN or Infinity: write null, or put it in quotes"
+        }
         _ if json.contains('\0') => {
             "; it has NUL bytes: pass --encoding utf-16le for UTF-16, or convert UTF-32"
         }

@@ -1,5 +1,6 @@
 //! `--infer-types`: finds one type for each CSV column, from all its cells in all files.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 
@@ -33,7 +34,8 @@ impl Inferred {
                 json.extend_from_slice(boolean(text).ok_or_else(changed)?.as_bytes());
             }
             Self::Number(mark) if !text.is_empty() => {
-                let number = Number::parse(text, mark).ok_or_else(changed)?;
+                let text = as_ascii(text, mark);
+                let number = Number::parse(&text, mark).ok_or_else(changed)?;
                 json.extend_from_slice(number.sign);
                 json.extend(number.whole.iter().filter(|byte| byte.is_ascii_digit()));
                 json.extend(number.whole.is_empty().then_some(b'0'));
@@ -55,13 +57,21 @@ pub(super) struct Candidates {
     is_number: [bool; 2],
     /// For each of [`MARKS`], the first cell with such a fraction, and its line.
     first_fraction: [Option<(String, u64)>; 2],
+    /// For each of [`MARKS`], whether a cell has thousands separators.
+    has_groups: [bool; 2],
     /// Whether a file has semicolons, which suggests a locale in which points group thousands.
     pub(super) has_semicolons: bool,
 }
 
 impl Default for Candidates {
     fn default() -> Self {
-        Self { is_boolean: true, is_number: [true; 2], first_fraction: [None, None], has_semicolons: false }
+        Self {
+            is_boolean: true,
+            is_number: [true; 2],
+            first_fraction: [None, None],
+            has_groups: [false; 2],
+            has_semicolons: false,
+        }
     }
 }
 
@@ -72,11 +82,18 @@ impl Candidates {
             return;
         }
         self.is_boolean = self.is_boolean && boolean(text).is_some();
-        for ((is_number, first), mark) in self.is_number.iter_mut().zip(&mut self.first_fraction).zip(MARKS) {
-            let number = is_number.then(|| Number::parse(text, mark)).flatten();
-            *is_number = number.is_some();
-            if first.is_none() && number.is_some_and(|number| !number.fraction.is_empty()) {
-                *first = Some((text.to_owned(), line));
+        for (index, mark) in MARKS.into_iter().enumerate() {
+            if !self.is_number[index] {
+                continue;
+            }
+            let ascii = as_ascii(text, mark);
+            let Some(number) = Number::parse(&ascii, mark) else {
+                self.is_number[index] = false;
+                continue;
+            };
+            self.has_groups[index] |= number.has_groups;
+            if !number.fraction.is_empty() {
+                self.first_fraction[index].get_or_insert_with(|| (text.to_owned(), line));
             }
         }
     }
@@ -86,12 +103,15 @@ impl Candidates {
         self.is_number[index] && !self.is_number[1 - index] && self.first_fraction[index].is_some()
     }
 
-    /// Returns a cell such as `1,234`, if the column has numbers with either mark, and the others do not settle it.
-    fn doubt(&self, is_shown: [bool; 2]) -> Option<&(String, u64)> {
-        match (&self.first_fraction, is_shown) {
-            ([Some(_), None], [true, false]) | ([None, Some(_)], [false, true]) => None,
-            ([Some(_), None], [true, _] | [_, false]) if !self.has_semicolons => None,
-            ([point, comma], _) => comma.as_ref().or(point.as_ref()),
+    /// Returns the mark of a column that has numbers with either, or its first cell such as `1,234` if the other columns do not settle it.
+    fn mark(&self, is_shown: [bool; 2], is_grouped: [bool; 2]) -> Result<DecimalMark, &(String, u64)> {
+        match (&self.first_fraction, is_shown, is_grouped) {
+            ([None, None], ..) | ([Some(_), None], [true, false], _) | (_, [true, false], [true, _]) => {
+                Ok(DecimalMark::Point)
+            }
+            ([None, Some(_)], [false, true], _) | (_, [false, true], [_, true]) => Ok(DecimalMark::Comma),
+            ([Some(_), None], [true, _] | [_, false], _) if !self.has_semicolons => Ok(DecimalMark::Point),
+            ([_, Some(cell)] | [Some(cell), _], ..) => Err(cell),
         }
     }
 }
@@ -102,7 +122,10 @@ pub(super) fn decide(
     given: Option<DecimalMark>,
 ) -> Result<InferredTypes, String> {
     let is_shown = [0, 1].map(|index| columns.values().any(|column| column.shows(index)));
-    let type_of = |name: &str, column: &Candidates| match (column.is_number, given) {
+    let is_grouped =
+        [0, 1].map(|index| columns.values().any(|column| column.shows(index) && column.has_groups[index]));
+    let type_of = |name: &str, column: &Candidates| {
+        match (column.is_number, given) {
         // A column without a value fits everything.
         ([true, true], _) if column.is_boolean => Ok(Inferred::Text),
         _ if column.is_boolean => Ok(Inferred::Boolean),
@@ -112,14 +135,14 @@ pub(super) fn decide(
         ([false, false], _) | (_, Some(_)) => Ok(Inferred::Text),
         ([true, false], None) => Ok(Inferred::Number(DecimalMark::Point)),
         ([false, true], None) => Ok(Inferred::Number(DecimalMark::Comma)),
-        ([true, true], None) => match column.doubt(is_shown) {
-            Some((cell, line)) => Err(format!(
+        ([true, true], None) => column.mark(is_shown, is_grouped).map(Inferred::Number).map_err(|(cell, line)| {
+            format!(
                 "line {line}: column {}: {} may have a decimal mark or a thousands separator: pass --decimal-mark . or --decimal-mark ,",
                 quoted(name),
                 quoted(cell)
-            )),
-            None => Ok(Inferred::Number(MARKS[usize::from(column.first_fraction[1].is_some())])),
-        },
+            )
+        }),
+    }
     };
     columns.iter().map(|(name, column)| Ok((name.clone(), type_of(name, column)?))).collect()
 }
@@ -129,11 +152,22 @@ fn boolean(text: &str) -> Option<&'static str> {
     ["true", "false"].into_iter().find(|word| text == &word[..1] || text.eq_ignore_ascii_case(word))
 }
 
+/// Replaces the minus sign, and the no-break spaces between thousands, that some locales print. A plain space may be that of a phone number.
+fn as_ascii(text: &str, mark: DecimalMark) -> Cow<'_, str> {
+    if text.is_ascii() {
+        return text.into();
+    }
+    let separator = if mark == DecimalMark::Comma { "." } else { "," };
+    let signed = text.replace('\u{2212}', "-");
+    if text.contains(separator) { signed } else { signed.replace(['\u{a0}', '\u{202f}'], separator) }.into()
+}
+
 /// The parts of a cell that loses nothing as a number.
 struct Number<'a> {
     sign: &'a [u8],
     /// With any thousands separators.
     whole: &'a [u8],
+    has_groups: bool,
     fraction: &'a [u8],
     exponent: &'a [u8],
 }
@@ -172,6 +206,6 @@ impl<'a> Number<'a> {
             && (whole.len() <= 1 || whole[0] != b'0')
             && leading + 3 * groups <= WHOLE_DIGITS_MAX
             && (groups == 0 || ((1..=3).contains(&leading) && text.parse::<Ipv4Addr>().is_err()));
-        is_number.then_some(Self { sign, whole, fraction, exponent })
+        is_number.then_some(Self { sign, whole, has_groups: groups > 0, fraction, exponent })
     }
 }

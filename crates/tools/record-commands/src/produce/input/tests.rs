@@ -234,6 +234,7 @@ fn json_values_keep_their_digits_and_errors_name_their_line() {
     for (wrong, reason) in [
         ("{}\n{\"a\":1\n{}\n", "line 2: not valid JSON: the document is incomplete"),
         ("{}\n{\n\"a\":1,\n}", "line 2: not valid JSON: trailing comma at line 4"),
+        ("{\"a\": NaN}", "no NaN"),
         ("```json\n{}", "code fence"),
         ("// orders\n{}", "no comments"),
         ("[{},{}", "no closing ]"),
@@ -282,6 +283,7 @@ fn csv_reads_the_same_as_spreadsheets_and_people_write_it() {
     ] {
         assert_refused("--csv", wrong, reason);
     }
+    assert_refused("--csv --key-field a", "Orders\na,b\n", "remove any title");
     assert_refused("--csv --key-field key", "a,b\n", "no column \"key\"; it has \"a\", \"b\"");
 }
 
@@ -343,6 +345,9 @@ fn a_column_has_one_type() {
         ("a,b\n1.234,x\n", "1.234"),
         ("a,b\n\"1,234.50\",x\n\"2,000\",x\n", "1234.50 2000"),
         ("a;b\n1.234;x\n12,50;x\n", "1234 12.50"),
+        ("a;b\n1.234;2.500,25\n", "1234"),
+        ("a;b\n\u{2212}1\u{a0}234,5;x\n", "-1234.5"),
+        ("phone;b\n555 123 456;x\n", r#""555 123 456""#),
         ("a;b\n1,234;0,5\n", "1.234"),
         ("a;b\n1.234;0.5\n", "1.234"),
         ("a;b\n1.5;x\n2,5;x\n", r#""1.5" "2,5""#),
