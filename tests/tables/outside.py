@@ -140,7 +140,7 @@ def roll_back(lake: Lake, sql: Callable[[str], str]) -> None:
 
 
 def rewrites(lake: Lake, catalog: str, sql: Callable[[str], str]) -> None:
-    """Spark reads across a rewrite. In an external catalog, it also rolls one back, and its own files and deletes need the command."""
+    """Spark reads across a rewrite. In an external catalog, it also rolls one back, and its own files and deletes are rewritten."""
     table = f"{catalog}.ottla.sales"
 
     def commit(*values: bytes) -> None:
@@ -166,8 +166,6 @@ def rewrites(lake: Lake, catalog: str, sql: Callable[[str], str]) -> None:
     call(sql, f"DELETE FROM {table} WHERE b = 2")
     lake.ottla("table", "enable", "sales", "types=in.at:timestamp(s)")
     commit(b'{"b": 0.25}')
-    assert "`ottla table rewrite sales`" in str(lake.report("sales")["notes"])
-    lake.ottla("table", "rewrite", "sales")
     assert sql(f"SELECT sum(a), sum(b), max(unix_seconds(get(`in`, 0).at)) FROM {table}") == "[[1.5,13.25,1780000000]]"
 
 

@@ -22,6 +22,7 @@ mod describe_client_quotas;
 mod describe_configs;
 mod describe_delegation_token;
 mod describe_user_scram_credentials;
+mod disabling_tables;
 mod elect_leaders;
 mod enabling_tiering;
 mod expire_delegation_token;
@@ -46,7 +47,8 @@ pub(crate) fn apis(service: &Arc<Admin>) -> Vec<Api> {
         Api::of(service, ApiKey::DeleteGroups, delete_groups::VERSIONS, delete_groups::handle),
         lower_offsets::api(service),
         Api::new(ApiKey::CreateTopics, create_topics::VERSIONS, create_topics::handle).forwarded(),
-        Api::new(ApiKey::DeleteTopics, delete_topics::VERSIONS, delete_topics::handle).forwarded(),
+        Api::new(ApiKey::DeleteTopics, delete_topics::VERSIONS, delete_topics::handle)
+            .forwarded_with(delete_topics::FORWARDING),
         Api::new(ApiKey::DescribeConfigs, describe_configs::VERSIONS, |context, input| {
             context.answer(input, describe_configs::handle)
         })

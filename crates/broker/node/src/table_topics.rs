@@ -1,16 +1,69 @@
 //! The rules for topics that have an Iceberg table. They are here, because `admin` and the logs enforce them.
 
-use std::sync::Arc;
+use std::collections::BTreeMap;
+use std::sync::{Arc, Weak};
+use std::time::Duration;
 
-use config::Config;
 use config::keys::topic::OTTLA_TABLE_KEY;
 use config::table::{Decoding, TableSettings};
+use config::{Config, topic_log_config};
+use futures_util::future::BoxFuture;
 use metadata::{ConfigImage, ConfigResource, MetadataImage, TableState};
-use model::{ApiError, ErrorCode};
+use model::{ApiError, ErrorCode, clamp};
 use protocol::FeatureLevel;
 use storage::log::Hold;
+use tokio::time::Instant;
 
+use crate::Node;
 use crate::topics::may_be_tiered;
+
+/// How long a request waits for a table if it has no timeout of its own, and at most. Kafka's clients give up on a response after 30 seconds.
+const FINISH_TIME: Duration = Duration::from_secs(10);
+const FINISH_TIME_MAX: Duration = Duration::from_secs(20);
+
+/// The part of the `tables` service that [`finish`] needs.
+pub trait Finisher: Send + Sync {
+    fn finish<'a>(
+        &'a self,
+        topic: &'a str,
+        ends: Option<BTreeMap<i32, i64>>,
+        deadline: Instant,
+    ) -> BoxFuture<'a, Result<(), Unfinished>>;
+}
+
+/// Why a table lacks records of its topic.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Unfinished {
+    Behind,
+    /// It waits for an operator.
+    Stopped,
+}
+
+/// Flushes the topic's table, if it has an enabled one, and waits until that has the records before `ends`, or without them all committed ones.
+/// `ends` has offsets by partition. A third of the request's `timeout_ms` is left for its other work.
+///
+/// # Errors
+/// The table lacks some of the records.
+pub async fn finish(
+    node: &Node,
+    topic: &str,
+    ends: Option<BTreeMap<i32, i64>>,
+    timeout_ms: i32,
+) -> Result<(), Unfinished> {
+    let Some(tables) = node.tables.get().and_then(Weak::upgrade) else { return Ok(()) };
+    let wait = if timeout_ms > 0 { clamp::timeout(timeout_ms) * 2 / 3 } else { FINISH_TIME };
+    tables.finish(topic, ends, Instant::now() + wait.min(FINISH_TIME_MAX)).await
+}
+
+/// Returns the time within which compaction must erase a topic's deleted values, if it has such a deadline.
+#[must_use]
+pub fn erasure_deadline(node: &Node, topic: &str) -> Option<Duration> {
+    let image = node.image();
+    let overrides = image.configs(&ConfigResource::topic(topic))?;
+    let log = topic_log_config(&node.config, &image.dynamic_broker_configs(node.node_id), overrides);
+    (log.cleanup_policy.compact && log.max_compaction_lag_ms < i64::MAX)
+        .then(|| clamp::timeout(log.max_compaction_lag_ms))
+}
 
 /// Returns `None` unless the topic's table is enabled.
 #[must_use]

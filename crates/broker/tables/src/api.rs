@@ -6,7 +6,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use client::admin::tables::{self, Action, PreviewRequest};
 use metadata::TableState;
-use model::{ApiError, ErrorCode};
+use model::{ApiError, BrokerId, ErrorCode};
 use node::api::{Api, ApiId, Listeners};
 use node::authorization::audit::Change;
 use node::caller::{Caller, CallerAccess};
@@ -139,7 +139,7 @@ impl Tables {
     async fn wake(&self, table: &str) {
         drop(synchronize(&self.host.node, CATCH_UP_TIMEOUT).await);
         self.directory.reconcile(&self.host);
-        self.directory.wake(table);
+        self.directory.flush(table);
     }
 
     async fn change(self: Arc<Self>, change: tables::Change, caller: Caller) -> Result<(), ApiError> {
@@ -195,13 +195,19 @@ impl Tables {
         let audited = CallerAccess::new(node, &caller, API)
             .audit_change(operation, resource, is_allowed, reason, change);
         audited.await;
-        match entry.owner.filter(|_| outcome.is_ok()) {
-            Some(owner) if owner == node.node_id => self.wake(name).await,
-            // Otherwise the owner begins at its next interval.
-            Some(owner) => drop(Box::pin(self.host.call::<()>(owner, &NodeCall::Wake(name.clone()))).await),
-            None => {}
+        if let Some(owner) = entry.owner.filter(|_| outcome.is_ok()) {
+            self.wake_owner(owner, name).await;
         }
         outcome
+    }
+
+    /// Asks a table's owner for a round. If that fails, the owner begins at its next interval.
+    pub(crate) async fn wake_owner(&self, owner: BrokerId, table: &str) {
+        if owner == self.host.node.node_id {
+            self.wake(table).await;
+        } else {
+            drop(Box::pin(self.host.call::<()>(owner, &NodeCall::Wake(table.to_owned()))).await);
+        }
     }
 
     async fn edit(

@@ -27,6 +27,7 @@ const FILES_MAX: usize = 1_000;
 const TIME_MAX: Duration = Duration::from_secs(60);
 /// The limit until a commit has succeeded. A round that cannot succeed then wastes little.
 const TRIAL_BYTES_MAX: usize = 16 << 20;
+const KEY_CHANGE_WAIT_MS: u64 = 60_000;
 
 /// The state of a conversion, which moves to the blocking pool and back.
 struct Pipeline {
@@ -54,6 +55,12 @@ impl Pipeline {
     fn finish(&mut self) -> Result<(), String> {
         self.index.iter_mut().try_for_each(|index| self.sink.write_deletes(index, self.row_group_bytes))?;
         self.sink.close()
+    }
+
+    /// Returns whether Debezium has just deleted a key to change it, and is about to send the row under its new key.
+    fn is_in_key_change(&self, now_ms: i64) -> bool {
+        let is_recent = |deleted_ms: i64| deleted_ms.abs_diff(now_ms) < KEY_CHANGE_WAIT_MS;
+        self.converter.is_changing_key() && self.converter.last_deletion_ms.is_some_and(is_recent)
     }
 
     /// Returns the timestamp up to which all partitions must be read before a commit, if any.
@@ -122,19 +129,29 @@ impl Round<'_> {
         let complete_ms = if is_complete { started_ms } else { self.state.complete_ms };
         let (is_behind, key) = (remainder.is_behind, settings.key.name().to_owned());
         let state = TableState { complete_ms, is_behind, key, resume: None, ..self.state.clone() };
-        converter.describe_misfits().into_iter().for_each(|text| self.runner.note("misfits", Some(text)));
+        let misfits = converter.describe_misfits();
         let has_moved = checkpoint != before;
         let mut change = Change::of_records(sink, converter, checkpoint);
         change.gaps.clone_from(&gaps);
-        let converted =
-            Box::pin(self.rewrite_if_due(Converted { change, index, is_rewritten: false }, settings)).await?;
+        let converted = Converted { change, index, is_rewritten: false };
+        let Some(converted) = Box::pin(self.rewrite_if_due(converted, settings, is_behind)).await? else {
+            self.cache.index_memory = None;
+            return Ok(());
+        };
         drop(slot);
+        // A rewrite may have moved those values into their columns.
+        if converted.is_rewritten || misfits.is_some() {
+            self.runner.note("misfits", misfits.filter(|_| !converted.is_rewritten));
+        }
         Box::pin(self.conclude(converted, has_moved, state, settings)).await?;
         self.report(last_invalid, &gaps, &problems);
-        let stop = remainder.stop.map(|it| {
-            format!("{it}; set ottla.table.invalid to keep or skip, and run `ottla table resume {name}`")
-        });
-        stop.map(Fault::Stop).or(remainder.error.map(Fault::Retry)).map_or(Ok(()), Err)
+        let stop = remainder.stop.map(|reason| self.stop(&reason));
+        stop.or(remainder.error.map(Fault::Retry)).map_or(Ok(()), Err)
+    }
+
+    /// Returns the fault for a record at which the converter has stopped.
+    fn stop(&self, reason: &str) -> Fault {
+        Fault::Stop(format!("{reason}, and run `ottla table resume {}`", self.runner.name))
     }
 
     /// Commits a change unless it is empty, and stores `state`. `has_moved` is set if its checkpoint is a new one.
@@ -147,9 +164,16 @@ impl Round<'_> {
     ) -> Result<(), Fault> {
         let Converted { change, index, is_rewritten } = converted;
         let (column_flaws, change) = self.column_flaws(change, settings).await?;
-        let checked_types = Some(settings.types.text.clone());
+        let checked_types = Some(self.checked_types(settings));
+        // The table's properties must remember the misfits that a search has found.
+        let has_new_flaws = column_flaws != self.state.column_flaws;
         let state = TableState { is_rewrite_requested: false, checked_types, column_flaws, ..state };
-        if has_moved || is_rewritten || self.state.is_rewrite_requested || self.state.resume.is_some() {
+        if has_moved
+            || has_new_flaws
+            || is_rewritten
+            || self.state.is_rewrite_requested
+            || self.state.resume.is_some()
+        {
             return Box::pin(self.commit(change, state, index, settings.snapshot_retention_ms)).await;
         }
         self.unoffered = None;
@@ -235,7 +259,11 @@ impl Round<'_> {
             let is_unfinished = fetched.position.next_offset < offsets.end && !fetched.is_cut;
             queue.extend(is_unfinished.then_some(Reverse((timestamp, rank, at))));
             remainder.is_behind |= !queue.is_empty()
+                && !pipeline.converter.is_changing_key()
                 && (bytes_left == 0 || pipeline.sink.written().0 >= FILES_MAX || Instant::now() >= deadline);
+        }
+        if pipeline.is_in_key_change(clock::now().0) {
+            return Err(Fault::Retry("waiting for the second event of a change of a primary key".to_owned()));
         }
         // A backfill cannot have read that far in a partition that has failed.
         if let Some(error) =
@@ -260,9 +288,10 @@ impl Round<'_> {
     ) -> Result<Box<Pipeline>, Fault> {
         for batch in pipeline.converter.take_batches() {
             if let Some(index) = pipeline.index.take_if(|_| batch.has_placeholders()) {
-                let (sink, index) =
+                let (sink, index, unresolved) =
                     Box::pin(self.write_incomplete(batch, pipeline.sink, index, uploader)).await?;
                 (pipeline.sink, pipeline.index) = (sink, Some(index));
+                pipeline.converter.reject(&unresolved).map_err(|reason| self.stop(&reason))?;
             } else {
                 let write =
                     move || pipeline.sink.write_batch(batch, pipeline.index.as_mut()).map(|()| pipeline);

@@ -113,7 +113,13 @@ impl Directory {
         before.values().for_each(|runner| runner.cancel.cancel());
     }
 
-    pub(crate) fn wake(&self, name: &str) {
+    /// Begins a round that commits the topic's records.
+    pub(crate) fn flush(&self, name: &str) {
+        self.runners.lock().get(name).inspect(|it| it.is_flush_requested.store(true, Ordering::Release));
+        self.wake(name);
+    }
+
+    fn wake(&self, name: &str) {
         self.runners.lock().get(name).inspect(|runner| runner.wake.notify_one());
     }
 
@@ -135,6 +141,7 @@ fn start(host: &Arc<Host>, name: String, topic: Arc<str>, is_active: bool) -> Ar
         is_active,
         status: Mutex::default(),
         wake: Notify::new(),
+        is_flush_requested: AtomicBool::new(false),
         cancel,
     });
     spawn_restarting("table", Arc::clone(&runner), |runner: Arc<Runner>| {
@@ -143,7 +150,7 @@ fn start(host: &Arc<Host>, name: String, topic: Arc<str>, is_active: bool) -> Ar
     runner
 }
 
-fn owner_of(image: &MetadataImage, name: &str, state: Option<&TableState>) -> Option<BrokerId> {
+pub(crate) fn owner_of(image: &MetadataImage, name: &str, state: Option<&TableState>) -> Option<BrokerId> {
     let local = state.and_then(|state| state.local_broker);
     let able = image.brokers().filter(|it| {
         it.is_active() && it.has_level(FeatureLevel::TABLES) && local.is_none_or(|id| id == it.id.0)

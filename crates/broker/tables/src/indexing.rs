@@ -1,6 +1,6 @@
 //! Keeps the index of an upsert table, and reads the stored rows that it leads to.
 
-use table_format::{Batch, Content, Converter, FileInfo, IncompleteBatch, KeyIndex, Sink};
+use table_format::{Batch, Content, Converter, FileInfo, IncompleteBatch, KeyIndex, Sink, Unresolved};
 
 use crate::disk;
 use crate::fault::Fault;
@@ -80,7 +80,7 @@ impl Round<'_> {
         sink: Sink,
         index: KeyIndex,
         uploader: &mut Uploader,
-    ) -> Result<(Sink, KeyIndex), Fault> {
+    ) -> Result<(Sink, KeyIndex, Vec<Unresolved>), Fault> {
         let (table, resources) = (self.table()?, &self.host.resources);
         let bytes_max = resources.row_group_bytes();
         let begin = move || {

@@ -18,8 +18,10 @@ mod directory;
 mod disk;
 mod dropping;
 mod endpoint;
+mod erasure;
 mod fault;
 mod fetched;
+mod finishing;
 mod history;
 mod host;
 mod index_memory;
@@ -71,7 +73,10 @@ impl Tables {
     #[must_use]
     pub fn new(node: &Arc<Node>, registry: &Arc<Registry>) -> Arc<Self> {
         let host = Arc::new(Host::new(node, registry));
-        Arc::new(Self { directory: Directory::default(), catalog: Arc::new(Catalog::new(&host)), host })
+        let catalog = Arc::new(Catalog::new(&host));
+        let tables = Arc::new(Self { directory: Directory::default(), catalog, host });
+        node.tables.get_or_init(|| Arc::<Self>::downgrade(&tables));
+        tables
     }
 
     fn open_catalog_if_needed(&self, image: &MetadataImage) {

@@ -12,9 +12,9 @@ use node::failures::RECENT;
 use node::{clock, table_topics};
 use timebase::Now;
 
-use crate::Tables;
 use crate::directory::Entry;
 use crate::report::summary;
+use crate::{Tables, erasure};
 
 /// Iterates over the enabled tables.
 fn owned_entries(tables: &Tables) -> impl Iterator<Item = Entry> {
@@ -60,7 +60,31 @@ pub(crate) fn findings(tables: &Tables) -> Vec<Finding> {
             );
         }
     }
+    findings.extend(erasure_findings(tables));
     findings
+}
+
+/// Reports the tables that keep values which their topic's deadline erases. A table that is stopped or failing has a finding already.
+fn erasure_findings(tables: &Tables) -> Vec<Finding> {
+    let node = &tables.host.node;
+    let statuses = tables.directory.statuses();
+    let finding = |Entry { name, topic, state, is_enabled, owner, .. }: Entry| {
+        let state = state.filter(|state| owner == Some(node.node_id) && !state.is_dropping)?;
+        erasure::deadline(node, &topic)?;
+        let notes = statuses.get(&name).map(|status| &status.notes);
+        let cause = if state.mode != "upsert" {
+            "it is an append table, which keeps every record"
+        } else if is_enabled {
+            ["maintenance", "sweep"].iter().find_map(|kind| notes?.get(*kind))?
+        } else {
+            "it is disabled"
+        };
+        let message = format!(
+            "Table {name} keeps values that max.compaction.lag.ms erases from topic {topic}: {cause}."
+        );
+        Some(checks::TABLE_ERASURE.finding(format!("table {name}"), message).with("TABLE", &name))
+    };
+    tables.directory.entries(&node.image()).into_iter().filter_map(finding).collect()
 }
 
 #[derive(Debug)]

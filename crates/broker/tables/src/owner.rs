@@ -1,14 +1,15 @@
 //! The loop of a table's owner.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use config::keys;
 use config::table::{TableSettings, check_name};
 use metadata::{TableState, TopicImage};
 use model::ErrorCode;
+use node::clock;
 use node::newest_image::newest_image;
-use node::{clock, table_topics};
 use remote_store::FileStore;
 use schema_formats::framing::SchemaId;
 use tokio::time::{Instant, sleep, timeout_at};
@@ -18,7 +19,7 @@ use crate::host::is_waiting;
 use crate::relocation::new_location;
 use crate::round::{Cache, Round, Schedule};
 use crate::runner::Runner;
-use crate::source;
+use crate::{erasure, source};
 
 /// The least time between two rounds, however often a flush is requested.
 const PAUSE_MIN: Duration = Duration::from_millis(20);
@@ -32,8 +33,13 @@ const ERROR_CHARS_MAX: usize = 1_000;
 
 pub(crate) async fn run(runner: Arc<Runner>) {
     let now = Instant::now();
-    let mut schedule =
-        Schedule { swept: (now, None), expired_at: now, resumes_at: now, is_compaction_due: false };
+    let mut schedule = Schedule {
+        swept: (now, None),
+        expired_at: now,
+        resumes_at: now,
+        is_compaction_due: false,
+        purged_at: None,
+    };
     let (mut cache, mut backoff, mut failing_since, mut is_doubtful) =
         (Cache::default(), BACKOFF_MIN, None, false);
     let mut shortage = runner.host.resources.indexes.shortage.subscribe();
@@ -85,9 +91,9 @@ async fn round(
     schedule: &mut Schedule,
     may_stop: bool,
 ) -> Result<Duration, Fault> {
+    let is_flushing = runner.is_flush_requested.swap(false, Ordering::AcqRel);
     let (host, image) = (&*runner.host, runner.host.node.image());
-    let settings =
-        table_topics::settings(&host.node.config, &image, &runner.topic).filter(|it| it.name == runner.name);
+    let settings = erasure::settings(&host.node, &image, &runner.topic).filter(|it| it.name == runner.name);
     let (state, enabled) = (image.table(&runner.name), image.topic(&runner.topic).cloned().zip(settings));
     let store = host
         .store(state.as_ref().map_or_else(|| host.local_broker(), |state| Ok(state.local_broker))?)
@@ -106,8 +112,8 @@ async fn round(
     drop(image);
     let moved_to = new_location(&store, &state);
     let store = moved_to.as_ref().map(|to| Arc::new(store.with_moved(&state.location, to))).unwrap_or(store);
-    let mut round =
-        Round { runner, host, store, is_moved: moved_to.is_some(), state, unoffered: None, cache };
+    let is_moved = moved_to.is_some();
+    let mut round = Round { runner, host, store, is_moved, is_flushing, state, unoffered: None, cache };
     let outcome = match (moved_to, enabled) {
         _ if round.state.is_dropping => Box::pin(round.drop_table()).await.map(|()| POLL_INTERVAL),
         (Some(to), _) => Box::pin(round.relocate(&to)).await.map(|()| Duration::ZERO),
@@ -115,7 +121,8 @@ async fn round(
         _ if round.state.stop.is_some() => Ok(POLL_INTERVAL),
         (None, Some((topic, settings))) => {
             let advanced = Box::pin(round.advance(&topic, &settings, schedule)).await;
-            advanced.map(|()| if round.state.is_behind { Duration::ZERO } else { settings.commit_interval })
+            let interval = if round.state.is_behind { Duration::ZERO } else { settings.commit_interval };
+            advanced.map(|()| if round.cache.rewrite_at.is_some() { POLL_INTERVAL } else { interval })
         }
     };
     Box::pin(round.discard_attempt()).await;
@@ -174,16 +181,25 @@ impl Round<'_> {
         schedule: &mut Schedule,
     ) -> Result<(), Fault> {
         check_settings(&self.state, settings)?;
+        if !self.is_flushing && self.cache.rewrite_at.is_some_and(|at| Instant::now() < at) {
+            return Ok(());
+        }
+        self.runner.status.lock().is_rewriting = false;
         let started_ms = clock::now().0;
         let ends = source::ends(&self.host.node, topic).await;
-        let are_columns_checked = self.state.checked_types.as_ref() == Some(&settings.types.text);
-        let is_idle = are_columns_checked && is_idle(&self.state, &topic.id.to_string(), &ends);
+        let are_columns_checked = self.state.checked_types == Some(self.checked_types(settings));
+        // Only a conversion builds the index, which knows the deleted rows.
+        let needs_index = self.cache.index.is_none() && self.is_purge_due(settings, schedule);
+        let is_idle =
+            are_columns_checked && !needs_index && is_idle(&self.state, &topic.id.to_string(), &ends);
         if is_idle {
             self.runner.status.lock().complete_ms = started_ms;
         } else {
             Box::pin(self.append(topic, settings, &ends, started_ms)).await?;
         }
-        Box::pin(self.maintain(settings, schedule, !is_idle)).await;
+        if self.cache.rewrite_at.is_none() {
+            Box::pin(self.maintain(settings, schedule, !is_idle)).await;
+        }
         Ok(())
     }
 }

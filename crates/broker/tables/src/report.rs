@@ -6,13 +6,14 @@ use client::admin::tables::{Access, Overview, TableReport};
 use config::keys;
 use futures_util::future::join_all;
 use metadata::MetadataImage;
-use model::BrokerId;
+use model::{BrokerId, clamp};
 use node::{clock, table_topics};
 
 use crate::directory::Entry;
 use crate::host::NodeCall;
 use crate::runner::Status;
-use crate::{Tables, source};
+use crate::upkeep::cleanup_time;
+use crate::{Tables, erasure, source};
 
 pub(crate) fn waiting_reason(table: &str) -> String {
     format!(
@@ -36,7 +37,7 @@ pub(crate) fn summary(entry: &Entry, status: Option<&Status>) -> TableReport {
         () if is_waiting => "waiting",
         () if stop.is_some() => "stopped",
         () if state.resume.is_some() => "resuming",
-        () if state.is_rewrite_requested => "rewriting",
+        () if state.is_rewrite_requested || status.is_some_and(|status| status.is_rewriting) => "rewriting",
         () if error.is_some() => "retrying",
         () if status.is_some_and(|status| status.is_read_only) => "read-only",
         () if status.is_none() || state.offsets.is_empty() => "starting",
@@ -91,6 +92,8 @@ impl Tables {
                 (report.mode, report.namespace) =
                     (settings.mode().to_owned(), node.config.get_str(keys::OTTLA_TABLE_NAMESPACE));
             }
+            let settings = erasure::settings(node, &image, &entry.topic).filter(|_| entry.is_enabled);
+            report.cleanup_ms = settings.map(|settings| clamp::millis_i64(cleanup_time(&settings)));
             let offsets = report.offsets.iter().chain(std::iter::repeat(&0));
             let lags = end_offsets
                 .iter()

@@ -41,6 +41,8 @@ pub(crate) struct Cache {
     pub(crate) index_memory: Option<IndexMemory>,
     /// The last round has committed.
     pub(crate) is_proven: bool,
+    /// The time until which a due rewrite waits. Nothing is committed meanwhile.
+    pub(crate) rewrite_at: Option<Instant>,
     /// It ends with the cache, so that a table which stops or moves deletes nothing more.
     pub(crate) sweep: Option<RunningSweep>,
 }
@@ -71,6 +73,8 @@ pub(crate) struct Schedule {
     pub(crate) resumes_at: Instant,
     /// Whether files may be left to compact. Compaction then continues in the next round, even if the topic is idle.
     pub(crate) is_compaction_due: bool,
+    /// When the files were last known to have no deleted row, if this owner knows.
+    pub(crate) purged_at: Option<Instant>,
 }
 
 /// One round of a table that has a state.
@@ -80,6 +84,8 @@ pub(crate) struct Round<'a> {
     pub(crate) store: Arc<FileStore>,
     /// The store leads from the table's location to another one.
     pub(crate) is_moved: bool,
+    /// Someone waits for this round's commit.
+    pub(crate) is_flushing: bool,
     pub(crate) state: TableState,
     /// The attempt that is being written, until a catalog is asked to commit it.
     pub(crate) unoffered: Option<Attempt>,

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
@@ -19,6 +20,8 @@ pub(crate) struct Status {
     /// Like [`metadata::TableState::complete_ms`], but also advanced while the topic is idle.
     pub(crate) complete_ms: i64,
     pub(crate) is_read_only: bool,
+    /// A rewrite is running, or waits for further fields to widen.
+    pub(crate) is_rewriting: bool,
     /// By their kind.
     pub(crate) notes: BTreeMap<String, String>,
     /// When the table last met an invalid record or a gap.
@@ -34,6 +37,8 @@ pub(crate) struct Runner {
     pub(crate) is_active: bool,
     pub(crate) status: Mutex<Status>,
     pub(crate) wake: Notify,
+    /// Someone waits for the next round, which therefore postpones nothing.
+    pub(crate) is_flush_requested: AtomicBool,
     pub(crate) cancel: CancellationToken,
 }
 

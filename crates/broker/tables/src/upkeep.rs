@@ -9,12 +9,13 @@ use config::table::TableSettings;
 use model::clamp;
 use node::clock;
 use supervisor::Task;
-use table_format::maintenance::{files_to_compact, is_expiry_due};
-use table_format::{Attempt, Change, Copier, Sink};
+use table_format::maintenance::{files_to_compact, files_to_purge, is_expiry_due};
+use table_format::{Attempt, Change, Copier, FileInfo, Sink};
 use tokio::time::Instant;
 use tokio_util::task::AbortOnDropHandle;
 
 use crate::copying::Copying;
+use crate::erasure;
 use crate::fault::Fault;
 use crate::round::{Cache, Round, RunningSweep, Schedule};
 use crate::sweep::{self, delete};
@@ -46,6 +47,9 @@ impl Round<'_> {
             if has_been_idle {
                 Box::pin(self.expire(settings.snapshot_retention_ms)).await?;
                 schedule.expired_at = Instant::now();
+            }
+            if self.is_purge_due(settings, schedule) {
+                Box::pin(self.purge(settings, schedule)).await?;
             }
             for _ in 0..COMPACTIONS_PER_ROUND {
                 schedule.is_compaction_due =
@@ -79,14 +83,35 @@ impl Round<'_> {
         Box::pin(self.commit(change, self.state.clone(), index, retention_ms)).await
     }
 
+    /// Returns whether the topic's deadline for erasure calls for a purge.
+    pub(crate) fn is_purge_due(&self, settings: &TableSettings, schedule: &Schedule) -> bool {
+        let interval = erasure::purge_interval(&self.host.node, &self.runner.topic, settings);
+        interval.is_some_and(|interval| schedule.purged_at.is_none_or(|at| at.elapsed() >= interval))
+            && Instant::now() >= schedule.resumes_at
+    }
+
+    /// Replaces the files that have deleted rows.
+    async fn purge(&mut self, settings: &TableSettings, schedule: &mut Schedule) -> Result<(), Fault> {
+        let Some((_, index)) = &self.cache.index else { return Ok(()) };
+        let started = Instant::now();
+        let replaced = files_to_purge(&self.table()?.manifests, index);
+        Box::pin(self.replace(replaced, settings)).await?;
+        schedule.purged_at = Some(started);
+        Ok(())
+    }
+
     /// Returns whether there was anything to compact.
     async fn compact(&mut self, settings: &TableSettings) -> Result<bool, Fault> {
-        let (table, resources) = (self.table()?, &self.host.resources);
-        let replaced = files_to_compact(
-            &table.metadata,
-            &table.manifests,
-            self.cache.index.as_ref().map(|(_, index)| index),
-        );
+        let table = self.table()?;
+        let index = self.cache.index.as_ref().map(|(_, index)| index);
+        let replaced = files_to_compact(&table.metadata, &table.manifests, index);
+        Box::pin(self.replace(replaced, settings)).await
+    }
+
+    /// Commits copies of these files, without their deleted rows. Returns whether there was anything to commit.
+    async fn replace(&mut self, replaced: Vec<FileInfo>, settings: &TableSettings) -> Result<bool, Fault> {
+        let table = self.table()?;
+        let resources = &self.host.resources;
         let Some(last) = table.metadata.checkpoint_to_keep()?.filter(|_| !replaced.is_empty()) else {
             return Ok(false);
         };
@@ -156,6 +181,13 @@ impl Round<'_> {
 fn is_sweep_due(swept: u64, commit: u64, elapsed: Duration, retention_ms: i64) -> bool {
     commit / SWEEP_COMMITS > swept / SWEEP_COMMITS
         || commit > swept && elapsed >= sweep_interval(retention_ms)
+}
+
+/// Returns the longest that a running table keeps a file after a commit has replaced it. The snapshots expire, and then a sweep follows.
+/// Each of the two waits for its interval, and for the next round.
+pub(crate) fn cleanup_time(settings: &TableSettings) -> Duration {
+    let step = sweep_interval(settings.snapshot_retention_ms).saturating_add(settings.commit_interval);
+    clamp::timeout(settings.snapshot_retention_ms).saturating_add(step.saturating_mul(2))
 }
 
 fn sweep_interval(retention_ms: i64) -> Duration {

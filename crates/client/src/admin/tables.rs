@@ -35,6 +35,8 @@ pub struct TableReport {
     pub lag_records: Option<i64>,
     /// The longest that one of those records can have waited.
     pub lag_ms: Option<i64>,
+    /// The longest that a file stays after a commit has replaced it, while the table runs.
+    pub cleanup_ms: Option<i64>,
     /// By partition, the offset after the table's last record. Empty before the first commit.
     pub offsets: Vec<i64>,
     /// By partition, the topic's last stable offset.
@@ -107,7 +109,7 @@ pub enum Action {
     Resume { from: Option<String> },
     /// Deletes a disabled table with its files.
     Drop,
-    /// Gives each field one column, with the type that `ottla.table.types` sets for it.
+    /// Removes the deleted rows from the files, and gives each field one column with the type that `ottla.table.types` sets for it.
     Rewrite,
 }
 

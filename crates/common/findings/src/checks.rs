@@ -206,7 +206,9 @@ checks! {
             "Table {{ $labels.table }} of cluster {{ $labels.kafka_cluster }} has met invalid or deleted records"
         );
     TABLE_COLUMNS = "KafkaTableColumnsMislead", Warning, Partitions,
-        "Queries of such a column can give wrong results. `ottla table rewrite TABLE` copies the table, and gives each field one column.";
+        "Queries of such a column can give wrong results. `ottla table describe TABLE` names each field with its remedy.";
+    TABLE_ERASURE = "KafkaTableKeepsErasedValues", Warning, Partitions,
+        "Only a running upsert table follows the deadline. Remove the cause, or run `ottla table drop TABLE` and enable the table again with mode=upsert.";
     ISR_FLAPPING = "KafkaInSyncReplicasFlap", Warning, Partitions,
         "Check the network, disks and load of the followers that the leader's log names.",
         alert(

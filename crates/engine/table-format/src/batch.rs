@@ -2,13 +2,14 @@
 
 use hashbrown::HashMap;
 
+use crate::convert::Origin;
 use crate::key_map::{KeyHash, Stamp};
 use crate::partition::Partition;
 use crate::rows::Rows;
 use crate::toast::{Previous, Unavailable, placeholders};
 
 /// Estimated memory to track one row with placeholders.
-const UNAVAILABLE_BYTES: usize = 192;
+const UNAVAILABLE_BYTES: usize = 216;
 
 /// Rows with one schema.
 #[derive(Debug)]
@@ -29,6 +30,8 @@ pub(crate) struct Upserts {
     pub(crate) truncates: bool,
     /// By row.
     pub(crate) unavailable: HashMap<usize, Unavailable>,
+    /// The key that the latest record has deleted to change it, and where its row was.
+    pub(crate) old_key: Option<(KeyHash, Previous)>,
 }
 
 impl Batch {
@@ -45,22 +48,30 @@ impl Upserts {
             + self.unavailable.len() * UNAVAILABLE_BYTES
     }
 
-    /// Notes the placeholders of the row that is being completed, before its key is [put](Self::put).
-    pub(crate) fn note_placeholders(&mut self, rows: &Rows, hash: KeyHash) {
-        let previous = |column| match self.keys.get(&hash) {
-            // That row may have a placeholder too.
-            Some((_, row)) => row.map(|row| {
-                self.unavailable
-                    .get(&row)
-                    .and_then(|it| it.previous(column))
-                    .unwrap_or(Previous::InBatch(row))
-            }),
-            None => (!self.truncates).then_some(Previous::Stored),
-        };
-        let columns: Vec<_> =
-            placeholders(rows).filter_map(|column| Some((column, previous(column)?))).collect();
+    /// Returns where a key's current row is.
+    pub(crate) fn row_of(&self, hash: KeyHash) -> Previous {
+        match self.keys.get(&hash) {
+            Some((_, Some(row))) => Previous::InBatch(*row),
+            None if !self.truncates => Previous::Stored,
+            _ => Previous::Missing,
+        }
+    }
+
+    /// Notes the placeholders of the row that is being completed. Their values are in the `previous` row, which has the key `key`.
+    pub(crate) fn note_placeholders(
+        &mut self,
+        rows: &Rows,
+        origin: Origin,
+        key: KeyHash,
+        previous: Previous,
+    ) {
+        // That row may have placeholders too.
+        let earlier = if let Previous::InBatch(row) = previous { self.unavailable.get(&row) } else { None };
+        let source = |column| (column, earlier.and_then(|it| it.previous(column)).unwrap_or(previous));
+        let columns: Vec<_> = placeholders(rows).map(source).collect();
         if !columns.is_empty() {
-            self.unavailable.insert(rows.count, Unavailable { key: hash, columns });
+            let key = earlier.map_or(key, |earlier| earlier.key);
+            self.unavailable.insert(rows.count, Unavailable { origin, key, columns });
         }
     }
 

@@ -1,12 +1,12 @@
 //! The counts and bounds of a file's columns, by which engines skip files. A bound that is too narrow would hide rows.
 
-use std::cmp::Ordering;
+use std::cmp::{Ordering, max_by, min_by};
 
 use parquet::basic::LogicalType;
 use parquet::schema::types::ColumnDescriptor;
 
 use crate::rows::{Cell, Column, Values, field_id};
-use crate::scalars::signed;
+use crate::scalars::{signed, unscaled_of};
 use crate::tree::DELETED_POSITION;
 
 /// Fields with a higher id have no metrics, so that a wide table's manifests stay small.
@@ -80,7 +80,7 @@ impl Metrics {
         Some(match (self.kind, cell) {
             (Kind::Unordered, _) => return None,
             (Kind::Decimal, _) => {
-                let bytes = unscaled(cell)?.to_be_bytes();
+                let bytes = unscaled_of(cell)?.to_be_bytes();
                 let spare = bytes
                     .windows(2)
                     .take_while(|pair| matches!(pair, [0, 0..0x80] | [0xff, 0x80..=0xff]))
@@ -110,30 +110,36 @@ fn is_nan(cell: &Cell<'_>) -> bool {
         || matches!(cell, Cell::Double(number) if number.is_nan())
 }
 
-fn unscaled(cell: Cell<'_>) -> Option<i128> {
-    match cell {
-        Cell::Int(number) => Some(number.into()),
-        Cell::Long(number) => Some(number.into()),
-        Cell::Bytes(bytes) => signed(bytes),
-        _ => None,
-    }
+fn extremes(values: &Values, kind: Kind) -> Option<[Cell<'_>; 2]> {
+    Some(match values {
+        Values::Bool(all) => min_max(all.iter().copied(), Ord::cmp)?.map(Cell::Bool),
+        Values::Int(all) => min_max(all.iter().copied(), Ord::cmp)?.map(Cell::Int),
+        Values::Long(all) => min_max(all.iter().copied(), Ord::cmp)?.map(Cell::Long),
+        Values::Float(all) => {
+            min_max(all.iter().copied().filter(|it| !it.is_nan()), f32::total_cmp)?.map(Cell::Float)
+        }
+        Values::Double(all) => {
+            min_max(all.iter().copied().filter(|it| !it.is_nan()), f64::total_cmp)?.map(Cell::Double)
+        }
+        Values::Bytes { data, ends } => {
+            let all = ends.iter().scan(0, |start, end| Some(&data[std::mem::replace(start, *end)..*end]));
+            let order = |left: &&[u8], right: &&[u8]| match kind {
+                Kind::Decimal => signed(left).cmp(&signed(right)),
+                // The first byte decides most comparisons, without a call.
+                _ => left.first().cmp(&right.first()).then_with(|| left.cmp(right)),
+            };
+            min_max(all, order)?.map(Cell::Bytes)
+        }
+    })
 }
 
-fn extremes(values: &Values, kind: Kind) -> Option<[Cell<'_>; 2]> {
-    let is_less = |left: Cell<'_>, right: Cell<'_>| match (left, right) {
-        (Cell::Bytes(_), _) if kind == Kind::Decimal => unscaled(left) < unscaled(right),
-        (Cell::Float(left), Cell::Float(right)) => left.total_cmp(&right) == Ordering::Less,
-        (Cell::Double(left), Cell::Double(right)) => left.total_cmp(&right) == Ordering::Less,
-        _ => left < right,
-    };
-    let mut cells = values.iter().filter(|cell| !is_nan(cell));
-    let first = cells.next()?;
-    Some(cells.fold([first; 2], |[least, greatest], cell| {
-        [
-            if is_less(cell, least) { cell } else { least },
-            if is_less(greatest, cell) { cell } else { greatest },
-        ]
-    }))
+fn min_max<T: Copy>(mut all: impl Iterator<Item = T>, order: impl Fn(&T, &T) -> Ordering) -> Option<[T; 2]> {
+    let first = all.next()?;
+    Some(
+        all.fold([first; 2], |[least, greatest], it| {
+            [min_by(least, it, &order), max_by(greatest, it, &order)]
+        }),
+    )
 }
 
 /// Cuts a bound to [`WIDTH`]. An upper bound is then raised, and `None` if that is impossible.

@@ -11,7 +11,7 @@ use schema_formats::shape::{Member, Shape};
 use schema_formats::value::{Event, Scalar, Visitor};
 
 use crate::batch::{Batch, Upserts};
-use crate::debezium::Operation;
+use crate::debezium::{self, Operation};
 use crate::evolution::Binding;
 use crate::extra::{self, EXTRA_COLUMN};
 use crate::key_map::{KeyHash, Stamp};
@@ -19,11 +19,14 @@ use crate::metadata::{OFFSET_COLUMN, PARTITION_COLUMN, TableMetadata};
 use crate::partition::{Partition, Spec, Specs, Transform};
 use crate::shred::RowWriter;
 use crate::source::{KEY_COLUMN, Part, Payload, Schemas, Sources, as_object};
+use crate::stored_rows::Unresolved;
 use crate::tree::Tree;
 
 pub(crate) const KEY_HASH_COLUMN: &str = "_kafka_key_hash";
 /// A batch is full when its partitions have this many columns together, because each becomes a file.
 const FILE_COLUMNS_MAX: usize = 20_000;
+/// A batch may grow by this much, so that it does not end in the middle of a change of a key.
+const KEY_CHANGE_BYTES: usize = 4_096;
 const REASON_CHARS_MAX: usize = 300;
 /// Values that inference sees before it adds columns: a table's first ones, and further ones after each change.
 const SAMPLES_MAX: usize = 1_000;
@@ -60,6 +63,8 @@ pub struct Converter {
     own: Arc<Own>,
     writer: RowWriter,
     partitions: HashMap<Partition, u32>,
+    /// The partition of the last row, whose memory the next one reuses.
+    partition: Partition,
     groups: Vec<Option<u32>>,
     upserts: Upserts,
     /// Batches that a change of the schema has ended.
@@ -96,7 +101,6 @@ impl Converter {
     ) -> Result<Self, String> {
         let mut columns = table.columns()?;
         columns.rename_partition_namesakes();
-        columns.is_replaceable |= table.checkpoint() == Ok(None);
         let header =
             Shape::Struct(vec![Member::new("key", Shape::String), Member::new("value", Shape::Bytes)]);
         let raw_key = if settings.key == Decoding::Bytes { KEY_COLUMN } else { "_kafka_raw_key" };
@@ -127,6 +131,7 @@ impl Converter {
             spec: Spec::default(),
             transforms: Vec::new(),
             partitions: HashMap::new(),
+            partition: Partition::default(),
             groups: Vec::new(),
             upserts: Upserts::default(),
             sealed: Vec::new(),
@@ -190,12 +195,40 @@ impl Converter {
     /// Converts a record.
     ///
     /// # Errors
-    /// It is invalid, and the table stops at such records.
+    /// The table stops at it. The message ends with what lets the table continue.
     pub fn push(&mut self, origin: Origin, record: &Record<'_>) -> Result<(), String> {
         (self.records, self.samples_left) = (self.records + 1, 0);
         let converted = self.convert(origin, record);
         self.has_sampled = false;
-        converted.or_else(|reason| self.push_invalid(origin, Some(record), record.value, &reason))
+        match converted {
+            Ok(Operation::Truncate) => self.truncate(origin, record),
+            Ok(_) => Ok(()),
+            Err(reason) => self.push_invalid(origin, Some(record), record.value, &reason),
+        }
+    }
+
+    /// Stops at the records whose placeholders have no value, or counts them.
+    ///
+    /// # Errors
+    /// There is one, and the table does not skip invalid records.
+    pub fn reject(&mut self, unresolved: &[Unresolved]) -> Result<(), String> {
+        unresolved.iter().try_for_each(|Unresolved { origin, column }| {
+            let reason = format!("Debezium has left out the unchanged value of {column:.80}, and the table has no earlier row with it");
+            self.stop_unless_skipped(*origin, &reason, "set REPLICA IDENTITY FULL in the database, and have Debezium send a snapshot")
+        })
+    }
+
+    /// Handles a record without which the table would have wrong rows. `remedy` says how to get the right ones.
+    fn stop_unless_skipped(&mut self, origin: Origin, reason: &str, remedy: &str) -> Result<(), String> {
+        let description = describe_invalid(origin, reason);
+        if self.settings.on_invalid != OnInvalid::Skip {
+            return Err(format!(
+                "{description}; for correct rows, {remedy}; to continue without this record, set ottla.table.invalid to skip"
+            ));
+        }
+        self.invalid_records += 1;
+        self.last_invalid = Some(description);
+        Ok(())
     }
 
     /// Keeps, skips or refuses what cannot be converted. Without a `record`, `value` is a whole batch.
@@ -211,20 +244,18 @@ impl Converter {
     ) -> Result<(), String> {
         self.writer.discard_row();
         let reason: String = reason.chars().take(REASON_CHARS_MAX).collect();
-        let description = format!(
-            "the record at offset {} of partition {} is invalid: {reason}",
-            origin.offset, origin.partition
-        );
+        let description = describe_invalid(origin, &reason);
         if self.settings.on_invalid == OnInvalid::Stop {
-            return Err(description);
+            return Err(format!("{description}; set ottla.table.invalid to keep or skip"));
         }
+        self.upserts.old_key = None;
         (self.invalid_records, self.last_invalid) = (self.invalid_records + 1, Some(description));
-        if self.settings.on_invalid == OnInvalid::Skip {
+        let key = record.and_then(|record| record.key);
+        // A key has one row, and keeps its good one.
+        if self.settings.on_invalid == OnInvalid::Skip || self.settings.is_upsert && key.is_some() {
             return Ok(());
         }
         // Its headers or timestamp may be what is wrong with it.
-        let key = record.and_then(|record| record.key);
-        let hash = record.and_then(|record| self.key_hash(record));
         for (origin, record) in [(origin, record), (Origin { timestamp_ms: -1, ..origin }, None)] {
             let own = Arc::clone(&self.own);
             let cells = [key.map(Scalar::Bytes), value.map(Scalar::Bytes), Some(Scalar::String(&reason))];
@@ -232,15 +263,21 @@ impl Converter {
             let written = cells.try_for_each(|(column, cell)| {
                 self.writer.write_scalar(column, cell.unwrap_or(Scalar::Null))
             });
-            match written.and_then(|()| self.finish_row(origin, record, hash)) {
+            match written.and_then(|()| self.finish_row(origin, record, None)) {
                 Ok(()) => return Ok(()),
                 Err(_) => self.writer.discard_row(),
             }
         }
         Err(format!(
-            "failed to keep the invalid record at offset {} of partition {}",
+            "failed to keep the invalid record at offset {} of partition {}; set ottla.table.invalid to skip",
             origin.offset, origin.partition
         ))
+    }
+
+    /// Returns whether the last record is the first half of a change of a key. A commit now would delete values that the second half needs.
+    #[must_use]
+    pub fn is_changing_key(&self) -> bool {
+        self.upserts.old_key.is_some()
     }
 
     /// Returns whether the batches should be taken before the next record.
@@ -248,7 +285,8 @@ impl Converter {
     pub fn is_full(&self, bytes_max: usize) -> bool {
         let rows = &self.writer.rows;
         let bytes = rows.bytes + self.upserts.memory_bytes();
-        bytes >= bytes_max
+        let grace_bytes = if self.is_changing_key() { KEY_CHANGE_BYTES } else { 0 };
+        bytes >= bytes_max.saturating_add(grace_bytes)
             || !self.sealed.is_empty()
             || self.partitions.len() * rows.columns.len() >= FILE_COLUMNS_MAX
     }
@@ -266,7 +304,7 @@ impl Converter {
         self.partitions.drain().for_each(|(partition, position)| partitions[position as usize] = partition);
         let (groups, upserts) = (std::mem::take(&mut self.groups), std::mem::take(&mut self.upserts));
         let rows = self.writer.take_rows();
-        self.sources.columns.note_large_integers(&rows);
+        self.sources.columns.note_rows(&rows);
         self.sealed.push(Batch { rows, partitions, groups, upserts });
     }
 
@@ -298,7 +336,8 @@ impl Converter {
         payload
     }
 
-    fn convert(&mut self, origin: Origin, record: &Record<'_>) -> Result<(), String> {
+    /// Applies a record, unless it is a truncation.
+    fn convert(&mut self, origin: Origin, record: &Record<'_>) -> Result<Operation, String> {
         let (of_key, of_value) =
             (|it: String| format!("its key: {it}"), |it: String| format!("its value: {it}"));
         let no_key = || "it has no key, which an upsert table needs".to_owned();
@@ -308,23 +347,24 @@ impl Converter {
         if lacks_key && !self.settings.unwraps_debezium {
             return Err(no_key());
         } else if let (Some(hash), None) = (hash, record.value) {
-            self.delete(origin, hash);
-            return Ok(());
+            self.delete(origin, record, hash);
+            return Ok(Operation::Delete);
         }
         // Both first, because a new schema ends the batch.
         let key = self.locate(Part::Key, record).map_err(of_key)?;
-        let value = self.locate(Part::Value, record).map_err(of_value)?;
+        let is_written = self.sources.write_plain(record, &mut self.writer);
+        let value = if is_written { None } else { self.locate(Part::Value, record).map_err(of_value)? };
         let written = value.map(|value| value.write(&mut self.writer)).transpose().map_err(of_value)?;
         let (operation, extra) = written.unwrap_or((Operation::Write, None));
         if operation != Operation::Write {
             self.writer.discard_row();
         }
         match (operation, hash) {
-            (Operation::Truncate, _) => return self.truncate(),
+            (Operation::Truncate, _) => return Ok(operation),
             _ if lacks_key => return Err(no_key()),
             (Operation::Delete, Some(hash)) => {
-                self.delete(origin, hash);
-                return Ok(());
+                self.delete(origin, record, hash);
+                return Ok(operation);
             }
             _ => {}
         }
@@ -345,20 +385,30 @@ impl Converter {
                 return self.convert(origin, record);
             }
         }
-        self.finish_row(origin, Some(record), hash)
+        self.finish_row(origin, Some(record), hash).map(|()| operation)
     }
 
-    fn delete(&mut self, origin: Origin, hash: KeyHash) {
+    fn delete(&mut self, origin: Origin, record: &Record<'_>, hash: KeyHash) {
+        // A tombstone follows the deletion of the old key.
+        if self.upserts.old_key.is_none_or(|(old, _)| old != hash) {
+            let is_changed =
+                self.is_totally_ordered && debezium::has_header(record, debezium::NEW_KEY_HEADER);
+            self.upserts.old_key = is_changed.then(|| (hash, self.upserts.row_of(hash)));
+        }
         self.upserts.put(hash, Stamp::new(origin.timestamp_ms, origin.partition), None);
         self.last_deletion_ms = self.last_deletion_ms.max(Some(origin.timestamp_ms));
     }
 
-    fn truncate(&mut self) -> Result<(), String> {
-        if !(self.settings.is_upsert && self.is_totally_ordered) {
-            return Err(
-                "it is a truncation, which applies only to the upsert table of a topic with one partition"
-                    .to_owned(),
-            );
+    fn truncate(&mut self, origin: Origin, record: &Record<'_>) -> Result<(), String> {
+        if !self.settings.is_upsert {
+            let reason = "it is a truncation, which applies only to an upsert table";
+            return self.push_invalid(origin, Some(record), record.value, reason);
+        } else if !self.is_totally_ordered {
+            let reason =
+                "it is a truncation, whose order among the records of the other partitions is unknown";
+            let remedy =
+                "drop the table, and have Debezium send a snapshot to a new topic with one partition";
+            return self.stop_unless_skipped(origin, reason, remedy);
         }
         self.upserts = Upserts { truncates: true, ..Upserts::default() };
         Ok(())
@@ -385,7 +435,9 @@ impl Converter {
                 Scalar::Timestamp { count: origin.timestamp_ms.into(), unit_ns: 1_000_000 },
             )?;
         }
-        if let Some(record) = record {
+        if record.is_some_and(|record| record.headers.is_empty()) {
+            writer.write_empty_list(&own.headers);
+        } else if let Some(record) = record {
             writer.write(&own.headers, Format::Avro, |column| {
                 _ = visit_headers(record, column);
                 Ok(())
@@ -395,18 +447,24 @@ impl Converter {
             writer.write_scalar(column, Scalar::Bytes(&hash))?;
         }
         writer.fill_row();
-        let value = |(column, transform): &(usize, Transform)| {
-            writer.rows.columns[*column].last().map(|it| transform.apply(it)).transpose()
-        };
-        let partition = Partition {
-            spec_id: self.spec.id,
-            values: self.transforms.iter().map(value).collect::<Result<_, _>>()?,
-        };
+        self.partition.spec_id = self.spec.id;
+        self.partition.values.resize(self.transforms.len(), None);
+        for ((column, transform), last) in self.transforms.iter().zip(&mut self.partition.values) {
+            *last = writer.rows.columns[*column].last().map(|it| transform.apply(it)).transpose()?;
+        }
         let next = self.partitions.len() as u32;
-        self.groups.push(Some(*self.partitions.entry(partition).or_insert(next)));
+        let known = self.partitions.get(&self.partition).copied();
+        self.groups.push(Some(
+            known.unwrap_or_else(|| *self.partitions.entry(self.partition.clone()).or_insert(next)),
+        ));
         if let Some(hash) = hash {
+            let old_key = self.upserts.old_key.take();
             if self.settings.unwraps_debezium {
-                self.upserts.note_placeholders(&writer.rows, hash);
+                let is_changed =
+                    |_: &_| record.is_some_and(|it| debezium::has_header(it, debezium::OLD_KEY_HEADER));
+                let (key, previous) =
+                    old_key.filter(is_changed).unwrap_or_else(|| (hash, self.upserts.row_of(hash)));
+                self.upserts.note_placeholders(&writer.rows, origin, key, previous);
             }
             self.upserts.put(
                 hash,
@@ -417,6 +475,10 @@ impl Converter {
         writer.finish_row();
         Ok(())
     }
+}
+
+fn describe_invalid(Origin { partition, offset, .. }: Origin, reason: &str) -> String {
+    format!("the record at offset {offset} of partition {partition} is invalid: {reason}")
 }
 
 fn visit_headers(record: &Record<'_>, column: &mut dyn Visitor) -> std::ops::ControlFlow<()> {

@@ -2,12 +2,16 @@
 
 use std::ops::ControlFlow;
 
+use model::Record;
 use schema_formats::json::Json;
 use schema_formats::shape::Shape;
 use schema_formats::value::{Event, Scalar, Visitor};
 
 pub(crate) const AFTER: &str = "after";
 const OPERATION: &str = "op";
+/// The headers of the deletion and of the creation that make up a change of the primary key.
+pub(crate) const NEW_KEY_HEADER: &[u8] = b"__debezium.newkey";
+pub(crate) const OLD_KEY_HEADER: &[u8] = b"__debezium.oldkey";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Operation {
@@ -25,6 +29,10 @@ impl Operation {
             other => Err(format!("its {OPERATION} is {:?}, and not c, u, r, d or t", format!("{other:.20}"))),
         }
     }
+}
+
+pub(crate) fn has_header(record: &Record<'_>, name: &[u8]) -> bool {
+    record.headers.into_iter().any(|(known, _)| known == name)
 }
 
 /// Returns the operation of an event in JSON, and its row.

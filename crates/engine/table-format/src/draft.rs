@@ -15,7 +15,7 @@ use crate::manifest::{Content, DataFile, FileInfo, Manifest, ManifestWriter, wri
 use crate::metadata::{Commit, REWRITE_SCHEMA, Snapshot, TableMetadata};
 use crate::partition::Specs;
 use crate::retyping::{Flaw, Remedy, Retyping};
-use crate::rewrite::Copier;
+use crate::rewrite::{Copier, MisfitSearch};
 use crate::sink::Sink;
 
 /// What one commit does to a table.
@@ -81,14 +81,22 @@ impl Change {
         self.retyping(table, types).map_or_default(|retyping| retyping.flaws)
     }
 
-    /// Returns whether the table's columns may be replaced without an operator's request.
+    /// Begins a search for the values that stored rows have in the extra column. Returns `None` if the table has no such column.
     #[must_use]
-    pub fn has_replaceable_columns(&self) -> bool {
-        self.layout.as_ref().is_some_and(|(columns, ..)| columns.is_replaceable)
+    pub fn misfit_search(&self) -> Option<MisfitSearch> {
+        MisfitSearch::new(&self.layout.as_ref()?.0)
     }
 
-    pub fn allow_replacing_columns(&mut self) {
-        self.layout.iter_mut().for_each(|(columns, ..)| columns.is_replaceable = true);
+    /// Replaces what it knows of the values in the extra column by the result of a search through all files.
+    pub fn set_misfits(&mut self, search: MisfitSearch) {
+        if let Some((columns, ..)) = &mut self.layout {
+            columns.misfits = search.found;
+        }
+    }
+
+    /// Returns the copier for a rewrite that keeps the columns.
+    pub fn plain_copier(&self) -> Result<Option<Copier>, String> {
+        self.layout.as_ref().map(|(columns, ..)| Copier::of_columns(columns)).transpose()
     }
 
     /// Returns the copier for the rewrite that remedies its flaws, if there is one.
@@ -114,14 +122,11 @@ impl Change {
     /// Replaces its own files and the `committed` ones by those of `sink`, into which `copier` has copied them all.
     #[must_use]
     pub fn rewritten(self, sink: Sink, copier: Copier, committed: &[FileInfo]) -> Self {
-        let layout =
-            self.layout.zip(copier.rewrite).map(|((_, specs, id), rewrite)| (rewrite.columns, specs, id));
-        Self {
-            layout,
-            is_rewrite: true,
-            gaps: self.gaps,
-            ..Self::of_compaction(sink, committed, self.checkpoint)
-        }
+        let is_rewrite = self.is_rewrite || copier.rewrite.is_some();
+        let layout = self.layout.map(|(columns, specs, id)| {
+            (copier.rewrite.map_or(columns, |rewrite| rewrite.columns), specs, id)
+        });
+        Self { layout, is_rewrite, gaps: self.gaps, ..Self::of_compaction(sink, committed, self.checkpoint) }
     }
 
     #[must_use]

@@ -1,7 +1,7 @@
 //! Grows a table's schema into the union of the schemas that it meets, and binds each of them to its columns.
 //!
 //! A column remembers the *keys* of the fields that it has taken: `.name` for a name or alias, and `$_kafka_key` for Ottla's own columns.
-//! A field takes the first column that has one of its keys and can hold its type. Otherwise it gets a new one. No column is
+//! A field takes the first column that has one of its keys and can hold its type, if necessary as text. Otherwise it gets a new one. No column is
 //! dropped here, so a binding stays valid. [`retyping`](crate::retyping) merges a field's columns afterwards.
 //!
 //! A Protobuf field's number is no key. Kafka Connect numbers fields by their position, so a renamed field cannot be told from another
@@ -9,10 +9,14 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 
+use config::table::FieldTypes;
 use hashbrown::HashMap;
 use schema_formats::shape::{Member, Shape};
 
 use crate::casts::Cast;
+use crate::extra::EXTRA_COLUMN;
+use crate::misfits::Misfits;
+use crate::rewrite::bind_stored;
 use crate::rows::{Rows, Values, field_id};
 use crate::schema::{DECIMAL_DIGITS_MAX, EXACT_MAX, Field, Primitive, Schema, Type};
 
@@ -37,8 +41,8 @@ pub(crate) struct Columns {
     pub(crate) partition_names: Vec<String>,
     /// The ids of the columns that have an integer which a double would round.
     pub(crate) large_integers: BTreeSet<i32>,
-    /// Whether a rewrite may start without an operator's request. A table of release 0.4 or earlier needs one request first.
-    pub(crate) is_replaceable: bool,
+    /// What the values in the extra column need of their own columns.
+    pub(crate) misfits: Misfits,
 }
 
 /// Where the values of a [`Shape`] go.
@@ -151,6 +155,24 @@ impl Columns {
         self.keys_of(field).iter().find_map(|key| key.strip_prefix('.')).map(str::to_owned)
     }
 
+    /// Returns the field id of the extra column, if the table has it.
+    pub(crate) fn extra_id(&self) -> Option<i32> {
+        self.schema.fields.iter().rfind(|field| field.name == EXTRA_COLUMN).map(|field| field.id)
+    }
+
+    /// Notes what the rows of new records mean for a later rewrite: their large integers, and the values that their columns have refused.
+    pub(crate) fn note_rows(&mut self, rows: &Rows) {
+        self.note_large_integers(rows);
+        let ids: Vec<Option<i32>> = rows.schema.columns().iter().map(|column| field_id(column)).collect();
+        let position = self.extra_id().and_then(|extra| ids.iter().position(|id| *id == Some(extra)));
+        let extra = position.map(|position| &rows.columns[position]);
+        if let Some(extra) = extra.filter(|extra| extra.definitions.contains(&extra.defined)) {
+            let ids: HashSet<i32> = ids.into_iter().flatten().collect();
+            let binding = bind_stored(self, &FieldTypes::default(), &|id| ids.contains(&id));
+            self.misfits.note_column(&binding, extra, true, |_| true);
+        }
+    }
+
     /// Notes the columns in which these rows have [large integers](Self::large_integers).
     pub(crate) fn note_large_integers(&mut self, rows: &Rows) {
         for (column, descriptor) in rows.columns.iter().zip(rows.schema.columns()) {
@@ -185,15 +207,19 @@ impl Columns {
         }
         let (mut chosen, mut is_taken) = (vec![None; wanted.len()], vec![false; fields.len()]);
         // The column that was added for a field's name comes before one that has taken the name later, as an alias.
-        for is_exact in [true, false] {
+        // One that converts the values comes last.
+        for (is_exact, may_convert) in [(true, false), (false, false), (false, true)] {
             for (wanted, chosen) in wanted.iter().zip(&mut chosen).filter(|(_, chosen)| chosen.is_none()) {
                 let is_own =
                     |at: usize| keys[at].iter().find(|key| !key.starts_with('#')) == wanted.keys.first();
                 let mut candidates =
                     wanted.keys.iter().filter_map(|key| by_key.get(&**key)).flatten().copied();
-                *chosen = candidates.find(|at| {
-                    !is_taken[*at] && (!is_exact || is_own(*at)) && fits(&fields[*at].kind, wanted.shape)
-                });
+                let takes = |kind| {
+                    let is_of_record = wanted.keys[0].starts_with('.');
+                    fits(kind, wanted.shape) || may_convert && is_of_record && converts(kind, wanted.shape)
+                };
+                *chosen = candidates
+                    .find(|at| !is_taken[*at] && (!is_exact || is_own(*at)) && takes(&fields[*at].kind));
                 chosen.inspect(|at| is_taken[*at] = true);
             }
         }
@@ -256,7 +282,14 @@ impl Columns {
     }
 
     fn bind_type(&mut self, id: i32, kind: &mut Type, shape: &Shape) -> Binding {
+        let is_converted = !fits(kind, shape);
         let target = match (kind, shape) {
+            (Type::Primitive(Primitive::String | Primitive::Date | Primitive::Timestamptz), _)
+                if is_converted =>
+            {
+                Target::Cast(Cast::default())
+            }
+            (Type::Primitive(_), _) if is_converted => Target::Scalar,
             (kind, Shape::Annotated(annotated)) if !is_meant(kind, &annotated.meant) => {
                 return self.bind_type(id, kind, &annotated.encoded);
             }
@@ -297,6 +330,11 @@ fn named(members: &[Member], bindings: Vec<Binding>) -> Members {
 fn fits(kind: &Type, shape: &Shape) -> bool {
     match (kind, shape) {
         (Type::Primitive(Primitive::Time), Shape::Time) => true,
+        (Type::Primitive(Primitive::Decimal { .. }), Shape::Decimal { precision, .. })
+            if *precision > DECIMAL_DIGITS_MAX =>
+        {
+            true
+        }
         // A column that was created for the encoded type keeps taking the field.
         (_, Shape::Annotated(annotated)) => {
             is_meant(kind, &annotated.meant) || fits(kind, &annotated.encoded)
@@ -312,9 +350,23 @@ fn fits(kind: &Type, shape: &Shape) -> bool {
     }
 }
 
+/// Returns whether a column takes the values of a shape that does not [fit](fits) it. A string holds any value. A value whose type varies
+/// goes to its field's column, which widens when it has to refuse one.
+fn converts(kind: &Type, shape: &Shape) -> bool {
+    match (kind, shape) {
+        (Type::Primitive(Primitive::String), _) | (Type::Primitive(_), Shape::Json | Shape::Union(_)) => true,
+        (Type::List { element, .. }, Shape::List(shape)) => converts(element, shape),
+        (Type::Map { key, value, .. }, Shape::Map(keys, values)) => {
+            primitive(keys).is_some_and(|wanted| **key == Type::Primitive(wanted)) && converts(value, values)
+        }
+        _ => false,
+    }
+}
+
 /// Returns whether a column has the very type that an annotation asks for.
 fn is_meant(kind: &Type, meant: &Shape) -> bool {
-    primitive(meant).map_or_else(|| fits(kind, meant), |wanted| *kind == Type::Primitive(wanted))
+    let exact = primitive(meant).filter(|_| *meant != Shape::ANY_DECIMAL);
+    exact.map_or_else(|| fits(kind, meant), |wanted| *kind == Type::Primitive(wanted))
 }
 
 pub(crate) fn primitive(shape: &Shape) -> Option<Primitive> {
@@ -327,12 +379,14 @@ pub(crate) fn primitive(shape: &Shape) -> Option<Primitive> {
         Shape::Decimal { precision, scale } if precision <= DECIMAL_DIGITS_MAX => {
             Primitive::Decimal { precision, scale }
         }
+        // No column holds every such number. This one suits amounts, and a rewrite widens it for the values that come.
+        Shape::Decimal { .. } => Primitive::Decimal { precision: 18, scale: 2 },
         Shape::Date => Primitive::Date,
         Shape::Timestamp { is_local: true } => Primitive::Timestamp,
         Shape::Timestamp { is_local: false } => Primitive::Timestamptz,
         Shape::Uuid => Primitive::Uuid,
         // Spark cannot load a table that has a column of the type `time`.
-        Shape::String | Shape::Json | Shape::Time | Shape::Decimal { .. } => Primitive::String,
+        Shape::String | Shape::Json | Shape::Time => Primitive::String,
         Shape::Bytes => Primitive::Binary,
         Shape::List(_) | Shape::Map(..) | Shape::Struct(_) | Shape::Union(_) | Shape::Annotated(_) => {
             return None;

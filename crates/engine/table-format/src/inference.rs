@@ -10,6 +10,7 @@ use config::table::{FieldType, FieldTypes};
 use schema_formats::json::Json;
 use schema_formats::shape::{Member, Shape};
 
+use crate::casts::quoted_number;
 use crate::evolution::{self, Columns, NAME_CHARS_MAX};
 use crate::scalars::is_double;
 use crate::schema::{EXACT_MAX, Field, Primitive, Type};
@@ -45,6 +46,8 @@ enum Kind {
     },
     Double,
     String,
+    /// A proposed string whose values are all numbers in quotes. It becomes a number if one comes without them.
+    Quoted,
     /// `ottla.table.types` gives its type.
     Fixed,
     List(Box<Node>),
@@ -61,8 +64,6 @@ struct Growth {
     proposals: usize,
     /// There may be something to settle.
     has_changed: bool,
-    /// An admitted struct may become a map.
-    may_replace: bool,
 }
 
 impl Inference {
@@ -76,13 +77,17 @@ impl Inference {
             admitted: root.admitted_within(),
             proposals: 0,
             has_changed: false,
-            may_replace: columns.is_replaceable,
         };
         Self { root, growth }
     }
 
     pub(crate) fn is_empty(&self) -> bool {
         self.growth.admitted == 0
+    }
+
+    /// Returns whether [`Self::settle`] has nothing to do.
+    pub(crate) fn is_settled(&self) -> bool {
+        !self.growth.has_changed
     }
 
     /// Proposes the fields and types that an object needs. `last_id` is the table's last field id.
@@ -141,9 +146,7 @@ impl Stored<'_> {
             Type::Primitive(Primitive::Double) => Kind::Double,
             Type::Primitive(Primitive::String) => Kind::String,
             // Without a node, the field would be inferred again in each round, and one odd value could replace its column.
-            Type::Primitive(Primitive::Decimal { .. } | Primitive::Date | Primitive::Timestamptz)
-                if !matches!(fixed, None | Some(FieldType::Map(_))) =>
-            {
+            Type::Primitive(Primitive::Decimal { .. } | Primitive::Date | Primitive::Timestamptz) => {
                 Kind::Fixed
             }
             Type::List { element_id, element, .. } => {
@@ -168,7 +171,7 @@ impl Node {
             Kind::Boolean => Shape::Boolean,
             Kind::Long { .. } => Shape::Long,
             Kind::Double => Shape::Double,
-            Kind::String => Shape::String,
+            Kind::String | Kind::Quoted => Shape::String,
             Kind::Fixed => Shape::Json,
             Kind::List(element) => Shape::List(element.shape().into()),
             Kind::Map(value) => Shape::Map(Shape::String.into(), value.shape().into()),
@@ -237,6 +240,15 @@ impl Growth {
     fn observe(&mut self, node: &mut Node, json: &Json, depth: usize) {
         let fits = match (&mut node.kind, json) {
             (_, Json::Null) => return,
+            (Kind::Quoted, Json::Number(_)) if node.lead.is_some() => {
+                node.kind = Kind::Long { is_large: false };
+                return self.observe(node, json, depth);
+            }
+            (Kind::Quoted, Json::String(text)) => {
+                node.kind = if quoted_number(text) { Kind::Quoted } else { Kind::String };
+                true
+            }
+            (Kind::Long { .. } | Kind::Double, Json::String(text)) => quoted_number(text),
             (Kind::Fixed, _) | (Kind::Boolean, Json::Bool(_)) | (Kind::String, Json::String(_)) => true,
             (Kind::Long { is_large }, Json::Number(digits)) if let Ok(number) = digits.parse::<i64>() => {
                 *is_large |= number.unsigned_abs() > EXACT_MAX;
@@ -246,7 +258,8 @@ impl Growth {
                 (node.kind, self.has_changed) = (Kind::Double, true);
                 true
             }
-            (Kind::Double, Json::Number(digits)) => is_double(digits),
+            // A rewrite widens the column for a number that it cannot hold.
+            (Kind::Long { .. } | Kind::Double, Json::Number(_)) => true,
             (Kind::List(element), Json::Array(items)) => {
                 items.iter().for_each(|item| self.observe(element, item, depth + 1));
                 true
@@ -287,7 +300,7 @@ impl Growth {
             }
             self.path.truncate(parent_bytes);
         }
-        let may_become_map = members.len() > known && depth > 0 && (self.may_replace || node.lead.is_some());
+        let may_become_map = members.len() > known && depth > 0;
         if may_become_map && let Some(mut value) = maps::value_of(members, entries.len()) {
             entries.iter().for_each(|(_, entry)| self.observe(&mut value, entry, depth + 1));
             *node = Node { lead: Some(members.len()), kind: Kind::Map(value.into()) };
@@ -318,10 +331,12 @@ impl Growth {
             (_, Some(FieldType::Map(_))) => return None,
             (_, Some(_)) => Kind::Fixed,
             (Json::Bool(_), _) => Kind::Boolean,
+            (Json::String(text), _) if quoted_number(text) => Kind::Quoted,
             (Json::String(_), _) => Kind::String,
             (Json::Number(digits), _) => match digits.parse::<i64>() {
                 Ok(number) => Kind::Long { is_large: number.unsigned_abs() > EXACT_MAX },
-                Err(_) => is_double(digits).then_some(Kind::Double)?,
+                Err(_) if is_double(digits) => Kind::Double,
+                Err(_) => Kind::Long { is_large: true },
             },
             (Json::Object(entries), _) => {
                 let mut node = Node { kind: Kind::Struct(Vec::new()), lead: Some(1) };

@@ -23,8 +23,6 @@ const DELETED_DIVISOR: u64 = 3;
 /// Limits for the history, which every commit of the built-in catalog writes again. A day of commits a minute apart fits.
 const SNAPSHOTS_MAX: usize = 2_000;
 const SUMMARY_BYTES_MAX: usize = 4 << 20;
-/// The size of the files up to which a table is rewritten without an operator's request. Its commits wait meanwhile.
-pub const AUTOMATIC_REWRITE_BYTES_MAX: u64 = 128 << 20;
 /// Marks the summary of a snapshot that has its parent's files, and was committed only to expire others.
 pub(crate) const EXPIRY: &str = "ottla.expiry";
 
@@ -140,6 +138,17 @@ fn choose_in_partition<'a>(
     // In the order of their commits, which keeps the bounds of each row group narrow.
     chosen.sort_by_key(|file| &file.url);
     if chosen.is_empty() && deletes.len() < MERGED_MIN { Vec::new() } else { [chosen, deletes].concat() }
+}
+
+/// Returns the files that must be replaced so that no file has a deleted row: the data files that do, and all delete files.
+#[must_use]
+pub fn files_to_purge(manifests: &[Arc<Manifest>], index: &KeyIndex) -> Vec<FileInfo> {
+    let files = manifests.iter().flat_map(|manifest| &manifest.files);
+    let is_replaced =
+        |file: &&FileInfo| file.content != Content::Data || index.deleted_rows_in(&file.url) > 0;
+    let mut files: Vec<FileInfo> = files.filter(is_replaced).cloned().collect();
+    sort_for_copying(&mut files);
+    files
 }
 
 /// Sorts files so that those of a partition are copied into one, in the order of their commits.

@@ -19,8 +19,8 @@ const TABLE_ID: &str = "ottla.table-id";
 const COLUMN_KEYS: &str = "ottla.column-keys";
 /// The property with [`Columns::large_integers`].
 const LARGE_INTEGERS: &str = "ottla.large-integers";
-/// The property with [`Columns::is_replaceable`].
-const IS_REPLACEABLE: &str = "ottla.replaceable-columns";
+/// The property with [`Columns::misfits`].
+const MISFITS: &str = "ottla.misfits";
 /// The property with the id of the schema that the last rewrite has added.
 pub(crate) const REWRITE_SCHEMA: &str = "ottla.rewrite-schema-id";
 /// The properties with which an external catalog deletes the metadata files that a table does not list.
@@ -161,7 +161,7 @@ impl TableMetadata {
             keys: self.json_property(COLUMN_KEYS)?,
             partition_names: self.specs().names(),
             large_integers: self.json_property(LARGE_INTEGERS)?,
-            is_replaceable: self.json_property(IS_REPLACEABLE)?,
+            misfits: self.json_property(MISFITS)?,
         })
     }
 
@@ -177,7 +177,7 @@ impl TableMetadata {
         let all = [
             (COLUMN_KEYS, json!(columns.keys)),
             (LARGE_INTEGERS, json!(columns.large_integers)),
-            (IS_REPLACEABLE, json!(columns.is_replaceable)),
+            (MISFITS, json!(columns.misfits)),
         ];
         let all = all.map(|(key, value)| (key.to_owned(), value.to_string()));
         all.into_iter().filter(|(key, value)| self.properties.get(key) != Some(value))

@@ -5,7 +5,7 @@
 //! other columns ────────────────────────────────────────────────────────────────▶ unchanged
 //! ```
 
-use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use config::table::{FieldType, FieldTypes};
 use schema_formats::json::Json;
@@ -18,7 +18,10 @@ use crate::assembly::{self, Assembler};
 use crate::casts::Cast;
 use crate::evolution::{Binding, Columns, Members, ROW, Target};
 use crate::extra::{self, EXTRA_COLUMN, Scope};
+use crate::index::KeyIndex;
 use crate::metadata::TableMetadata;
+use crate::misfits::Misfits;
+use crate::reader::{ParquetFile, Span};
 use crate::retyping::record_name;
 use crate::rows::{Cell, Column, Rows, field_id};
 use crate::schema::{Field, Primitive, Type};
@@ -45,14 +48,15 @@ pub(crate) struct Rewrite {
     binding: Binding,
     extra: Binding,
     writer: RowWriter,
-    /// Rows that had nothing in the extra column, and have a value there that a replacement cannot hold.
-    misfits: u64,
 }
 
 impl Copier {
     /// Returns the copier for a compaction.
     pub fn new(table: &TableMetadata) -> Result<Self, String> {
-        let columns = table.columns()?;
+        Self::of_columns(&table.columns()?)
+    }
+
+    pub(crate) fn of_columns(columns: &Columns) -> Result<Self, String> {
         Ok(Self { tree: Tree::new(&columns.schema.fields, columns.last_id)?, rewrite: None })
     }
 
@@ -62,24 +66,13 @@ impl Copier {
         types: &FieldTypes,
     ) -> Result<Self, String> {
         let tree = Tree::new(&before.schema.fields, before.last_id)?;
-        let new_ids: BTreeSet<i32> = (before.last_id + 1..=columns.last_id).collect();
         let extra = columns.bind_own(EXTRA_COLUMN, &Shape::String);
         let writer = RowWriter::new(Tree::new(&columns.schema.fields, columns.last_id)?);
         let replaced = assembly::select(before, &tree, &before.schema.fields, &|id| !writer.tree.has(id));
-        let binder = Binder { columns: &columns, types, new_ids };
-        let binding = Binding { id: ROW, target: binder.members(&columns.schema.fields, "") };
-        let rewrite =
-            Rewrite { columns, last_id: before.last_id, replaced, binding, extra, writer, misfits: 0 };
+        let binding = bind_stored(&columns, types, &|id| id > before.last_id);
+        columns.misfits.0.retain(|id, _| writer.tree.has(*id));
+        let rewrite = Rewrite { columns, last_id: before.last_id, replaced, binding, extra, writer };
         Ok(Self { tree, rewrite: Some(rewrite) })
-    }
-
-    /// Describes the values that a rewrite could not put into their columns.
-    #[must_use]
-    pub fn describe_misfits(&self) -> Option<String> {
-        let rows = self.rewrite.as_ref().map(|rewrite| rewrite.misfits).filter(|rows| *rows > 0)?;
-        Some(format!(
-            "after a rewrite, {rows} more of its rows have values that fit no column, and are in {EXTRA_COLUMN}"
-        ))
     }
 
     /// Converts rows in parts, so that their added columns take about `bytes_max`.
@@ -131,7 +124,7 @@ impl Rewrite {
         let scope = Scope::NewerThan(self.last_id, &self.binding);
         let mut extra = parsed.and_then(|extra| extra::restore(&mut row, extra, scope)).unwrap_or(Json::Null);
         if let Some(misfits) = self.writer.write_json(&self.binding, &row, JsonSource::Stored)? {
-            self.misfits += u64::from(stored_extra.is_none());
+            self.columns.misfits.note(&self.binding, &misfits, true);
             if extra::restore(&mut extra, misfits, Scope::All).is_some() {
                 return Err(format!("a value is both in its column and in {EXTRA_COLUMN}"));
             }
@@ -145,22 +138,62 @@ impl Rewrite {
     }
 }
 
-/// Binds the names in assembled rows to the new columns.
+/// Finds the values that stored rows have in the extra column although their field has a column.
+#[derive(Debug)]
+pub struct MisfitSearch {
+    extra_id: i32,
+    binding: Binding,
+    pub(crate) found: Misfits,
+}
+
+impl MisfitSearch {
+    pub(crate) fn new(columns: &Columns) -> Option<Self> {
+        let extra_id = columns.extra_id()?;
+        let binding = bind_stored(columns, &FieldTypes::default(), &|_| true);
+        Some(Self { extra_id, binding, found: Misfits::default() })
+    }
+
+    /// Returns the bytes that [`Self::search`] needs, or `None` if the file lacks the column.
+    #[must_use]
+    pub fn range(&self, file: &ParquetFile, group: usize) -> Option<std::ops::Range<u64>> {
+        Some(file.range_of(group, std::iter::once(self.extra_id))).filter(|range| !range.is_empty())
+    }
+
+    /// Searches the rows of a row group that are not deleted.
+    pub fn search(
+        &mut self,
+        file: &ParquetFile,
+        (group, span): (usize, Span),
+        index: Option<&KeyIndex>,
+    ) -> Result<(), String> {
+        let Some(extra) = file.column(group, &Arc::new(span), self.extra_id)? else { return Ok(()) };
+        let live = index.map(|index| index.live_rows(&file.info.url, file.positions(group)));
+        let is_live = |row| live.as_ref().is_none_or(|live| matches!(live.get(row), Some(Some(_))));
+        self.found.note_column(&self.binding, &extra, false, is_live);
+        Ok(())
+    }
+}
+
+/// Binds the names in assembled rows and in the extra column to the columns with wanted ids, and to the fields that enclose them.
+pub(crate) fn bind_stored(columns: &Columns, types: &FieldTypes, is_wanted: &dyn Fn(i32) -> bool) -> Binding {
+    Binding { id: ROW, target: Binder { columns, types, is_wanted }.members(&columns.schema.fields, "") }
+}
+
 struct Binder<'a> {
     columns: &'a Columns,
     types: &'a FieldTypes,
-    new_ids: BTreeSet<i32>,
+    is_wanted: &'a dyn Fn(i32) -> bool,
 }
 
 impl Binder<'_> {
     fn members(&self, fields: &[Field], parent: &str) -> Target {
         let member = |field: &Field| {
-            let name = record_name(self.columns, field).unwrap_or_default();
+            let name = record_name(self.columns, field)?;
             let path = member_path(parent, &name);
-            (name, self.bind(field.id, &field.kind, &path, self.types.get(&path)))
+            Some((name, self.bind(field.id, &field.kind, &path, self.types.get(&path))))
         };
-        let changed = fields.iter().filter(|field| field.has_id(&|id| self.new_ids.contains(&id)));
-        Target::Struct(Members::new(changed.map(member).collect()))
+        let wanted = fields.iter().filter(|field| field.has_id(&self.is_wanted));
+        Target::Struct(Members::new(wanted.filter_map(member).collect()))
     }
 
     fn bind(&self, id: i32, kind: &Type, path: &str, fixed: Option<&FieldType>) -> Binding {
@@ -174,10 +207,9 @@ impl Binder<'_> {
                 Target::Map(*key_id, self.bind(*value_id, value, path, fixed).into())
             }
             // These take what they would take from a record.
-            (
-                Type::Primitive(Primitive::Boolean | Primitive::Long | Primitive::Double | Primitive::String),
-                None,
-            ) => Target::Scalar,
+            (Type::Primitive(Primitive::Boolean | Primitive::Long | Primitive::Double), None) => {
+                Target::Scalar
+            }
             (_, Some(FieldType::Timestamp { unit_ns })) => {
                 Target::Cast(Cast { unit_ns: *unit_ns, ..Cast::default() })
             }

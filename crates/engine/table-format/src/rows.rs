@@ -43,6 +43,7 @@ impl Values {
 
     /// # Panics
     /// The cell has another type than the column.
+    #[inline]
     pub(crate) fn push(&mut self, cell: Cell<'_>) {
         match (self, cell) {
             (Self::Bool(all), Cell::Bool(value)) => all.push(value),
@@ -119,6 +120,7 @@ impl Column {
     }
 
     /// Adds an entry, and returns its memory. It has a value if and only if it is fully defined.
+    #[inline]
     pub(crate) fn push(&mut self, definition: i16, repetition: i16, cell: Option<Cell<'_>>) -> usize {
         self.definitions.push(definition);
         self.repetitions.push(repetition);

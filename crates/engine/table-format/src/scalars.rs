@@ -3,6 +3,7 @@
 use std::io::Write as _;
 
 use schema_formats::value::Scalar;
+use values::Decimal;
 
 use crate::rows::Cell;
 use crate::schema::{EXACT_MAX, Primitive};
@@ -11,16 +12,17 @@ use crate::tree::{INT_DIGITS, LONG_DIGITS, decimal_bytes};
 const MICROSECOND_NS: i128 = 1_000;
 const SECOND_NS: u128 = 1_000_000_000;
 const DAY_MICROS: i64 = 86_400_000_000;
+/// Iceberg has no infinite date or timestamp. DuckDB reads these values and their negatives as such, and they sort last and first anywhere.
+pub(crate) const INFINITE_DAYS: i32 = i32::MAX;
+pub(crate) const INFINITE_MICROS: i64 = i64::MAX;
 
 /// Returns `None` if the column cannot hold the value. `scratch` receives bytes that the payload lacks.
+#[inline]
 pub(crate) fn cell<'a>(
     primitive: Primitive,
     scalar: Scalar<'a>,
     scratch: &'a mut Vec<u8>,
 ) -> Option<Cell<'a>> {
-    let micros = |count: i128, unit_ns: i64| {
-        i64::try_from(count.checked_mul(unit_ns.into())?.div_euclid(MICROSECOND_NS)).ok()
-    };
     scratch.clear();
     Some(match (primitive, scalar) {
         (Primitive::String, Scalar::String(text)) => Cell::Bytes(text.as_bytes()),
@@ -34,23 +36,21 @@ pub(crate) fn cell<'a>(
         (Primitive::Double, _) => {
             Cell::Double(integer(scalar).filter(|number| number.unsigned_abs() <= EXACT_MAX.into())? as f64)
         }
-        (Primitive::Date, Scalar::Date(days)) => Cell::Int(days),
+        (Primitive::Date, Scalar::Date(days)) => Cell::Int(date(days)),
         (Primitive::Time, Scalar::TimeOfDay { count, unit_ns }) => {
             Cell::Long(micros(count.into(), unit_ns).filter(|micros| (0..DAY_MICROS).contains(micros))?)
         }
         (Primitive::Timestamp | Primitive::Timestamptz, Scalar::Timestamp { count, unit_ns }) => {
-            Cell::Long(micros(count, unit_ns)?)
-        }
-        (Primitive::Timestamp | Primitive::Timestamptz, Scalar::String(text)) => {
-            Cell::Long(chrono::DateTime::parse_from_rfc3339(text).ok()?.timestamp_micros())
+            Cell::Long(timestamp(count, unit_ns)?)
         }
         (Primitive::Decimal { precision, scale }, _) => {
-            let (unscaled, own_scale) = match scalar {
-                Scalar::Decimal(number) => (signed(number.unscaled())?, number.scale()),
-                _ => (integer(scalar)?, 0),
+            let number = match scalar {
+                Scalar::Decimal(number) => {
+                    Decimal::new(signed(number.unscaled())?, number.scale().try_into().ok()?)
+                }
+                _ => Decimal::new(integer(scalar)?, 0),
             };
-            let factor = 10_i128.checked_pow(scale.checked_sub(own_scale)?.try_into().ok()?)?;
-            decimal(unscaled.checked_mul(factor)?, precision, scratch)?
+            decimal(number?.with_scale(scale.try_into().ok()?)?.unscaled(), precision, scratch)?
         }
         (Primitive::Uuid, Scalar::Bytes(bytes)) if bytes.len() == 16 => Cell::Bytes(bytes),
         (Primitive::Uuid, Scalar::String(text)) => {
@@ -68,6 +68,31 @@ pub(crate) fn cell<'a>(
     })
 }
 
+fn micros(count: i128, unit_ns: i64) -> Option<i64> {
+    if unit_ns % 1_000 == 0 {
+        return i64::try_from(count).ok()?.checked_mul(unit_ns / 1_000);
+    }
+    count.checked_mul(unit_ns.into())?.div_euclid(MICROSECOND_NS).try_into().ok()
+}
+
+/// Returns the days that a column stores. Debezium has numbers of its own for PostgreSQL's infinities.
+pub(crate) fn date(days: i32) -> i32 {
+    match days {
+        2_146_033_979 => INFINITE_DAYS,
+        -2_147_472_691 => -INFINITE_DAYS,
+        _ => days,
+    }
+}
+
+/// Like [`date`], for the microseconds of a timestamp.
+pub(crate) fn timestamp(count: i128, unit_ns: i64) -> Option<i64> {
+    match i64::try_from(count) {
+        Ok(9_223_372_036_825_200_000) if unit_ns > 1 => Some(INFINITE_MICROS),
+        Ok(-9_223_372_036_832_400_000 | i64::MIN) if unit_ns > 1 => Some(-INFINITE_MICROS),
+        _ => micros(count, unit_ns),
+    }
+}
+
 /// Parses the key of a map, which a visitor receives as text.
 pub(crate) fn of_key(primitive: Primitive, text: &str) -> Option<Scalar<'_>> {
     match primitive {
@@ -77,13 +102,30 @@ pub(crate) fn of_key(primitive: Primitive, text: &str) -> Option<Scalar<'_>> {
     }
 }
 
-/// Returns whether a double holds a JSON number: it is finite, and is no integer that a double would round.
+/// Returns whether a double holds a JSON number. A fraction counts as the nearest double, as in DuckDB, unless its whole part would change.
 pub(crate) fn is_double(digits: &str) -> bool {
-    if digits.contains(['.', 'e', 'E']) {
-        digits.parse().is_ok_and(f64::is_finite)
-    } else {
-        digits.parse().is_ok_and(|number: i64| number.unsigned_abs() <= EXACT_MAX)
-    }
+    double(digits).is_some()
+}
+
+/// Parses a JSON number for which [`is_double`] holds.
+pub(crate) fn double(digits: &str) -> Option<f64> {
+    let number = nearest_double(digits)?;
+    let is_whole_part_exact = || {
+        let whole = digits.split('.').next().unwrap_or_default();
+        whole.parse().is_ok_and(|whole: i64| whole.unsigned_abs() <= EXACT_MAX)
+    };
+    (number.abs() < EXACT_MAX as f64 || digits.contains(char::is_alphabetic) || is_whole_part_exact())
+        .then_some(number)
+}
+
+/// Parses a number that does not overflow, NaN, or an infinity.
+pub(crate) fn nearest_double(text: &str) -> Option<f64> {
+    text.parse().ok().filter(|number: &f64| number.is_finite() || text.ends_with(char::is_alphabetic))
+}
+
+/// Returns whether this is one of the words that Python, Java and JavaScript write for a double.
+pub(crate) fn is_non_finite(text: &str) -> bool {
+    matches!(text, "NaN" | "Infinity" | "-Infinity")
 }
 
 fn integer(scalar: Scalar<'_>) -> Option<i128> {

@@ -16,7 +16,7 @@ pub(crate) fn member_path(parent: &str, name: &str) -> String {
 }
 
 /// Returns `None` for a type that only another engine or an early release adds.
-fn of_primitive(primitive: Primitive) -> Option<Shape> {
+pub(crate) fn of_primitive(primitive: Primitive) -> Option<Shape> {
     Some(match primitive {
         Primitive::Boolean => Shape::Boolean,
         Primitive::Int => Shape::Int,

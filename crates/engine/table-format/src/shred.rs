@@ -1,11 +1,13 @@
 //! Writes the events of a payload into columns, with Parquet's definition and repetition levels.
 //!
-//! A value that its column cannot hold is null there, and is returned for the [extra column](crate::extra).
+//! A value of another type than its column is converted if nothing is lost. Otherwise it is null there, and is returned for the [extra column](crate::extra).
 
 mod json;
+mod text;
 
 use std::ops::ControlFlow;
 
+use hashbrown::HashSet;
 use schema_formats::json::Json;
 use schema_formats::value::{Event, JsonWriter, Scalar, Visitor};
 use schema_formats::{Format, parse_json};
@@ -36,12 +38,23 @@ pub(crate) struct RowWriter {
     scratch: Vec<u8>,
     /// Hashes of the keys of the open maps.
     map_keys: Vec<u64>,
+    /// The ids of the columns that have received a parsed JSON integer above 2^53, so that inference has seen one.
+    large_integers: HashSet<i32>,
 }
 
 impl RowWriter {
     pub(crate) fn new(tree: Tree) -> Self {
         let (rows, written_in) = (Rows::new(&tree.schema), vec![0; tree.id_count()]);
-        Self { tree, rows, written_in, structs: 1, row: (1, 0), scratch: Vec::new(), map_keys: Vec::new() }
+        Self {
+            tree,
+            rows,
+            written_in,
+            structs: 1,
+            row: (1, 0),
+            scratch: Vec::new(),
+            map_keys: Vec::new(),
+            large_integers: HashSet::new(),
+        }
     }
 
     /// Writes a column of the row, or all that a value's members are bound to. `walk` passes the value to the visitor. Returns the parts
@@ -60,6 +73,11 @@ impl RowWriter {
     pub(crate) fn write_scalar(&mut self, binding: &Binding, scalar: Scalar<'_>) -> Result<(), String> {
         self.written_in[binding.id as usize] = self.row.0;
         self.scalar(binding.id, 0, scalar).ok_or_else(|| mismatch(self.tree.node(binding.id)))
+    }
+
+    pub(crate) fn write_empty_list(&mut self, binding: &Binding) {
+        self.written_in[binding.id as usize] = self.row.0;
+        self.fill_empty(binding.id, 0);
     }
 
     /// Writes nulls for the columns that the row has left out. It can still be discarded.
@@ -91,6 +109,7 @@ impl RowWriter {
     }
 
     /// Returns `None`, and writes nothing, if the column cannot hold the value.
+    #[inline]
     fn scalar(&mut self, id: i32, repetition: i16, scalar: Scalar<'_>) -> Option<()> {
         let node = self.tree.node(id);
         if matches!(scalar, Scalar::Null) {
@@ -102,21 +121,48 @@ impl RowWriter {
         Some(())
     }
 
-    /// Like [`Self::scalar`], for text that is converted to the column's type.
-    fn cast(&mut self, id: i32, repetition: i16, cast: Cast, text: &str) -> Option<()> {
-        let mut bytes = Vec::new();
-        self.scalar(id, repetition, cast.parse(self.tree.node(id).primitive?, text, &mut bytes)?)
+    /// Like [`Self::scalar`], for text that is converted to the column's type. Without a cast, nothing may be lost.
+    fn convert(&mut self, binding: &Binding, repetition: i16, text: &str) -> Option<()> {
+        let primitive = self.tree.node(binding.id).primitive?;
+        let cast = match binding.target {
+            Target::Cast(cast) => cast,
+            _ => casts::is_lossless(primitive, text).then(Cast::default)?,
+        };
+        self.scalar(binding.id, repetition, cast.parse(primitive, text, &mut Vec::new())?)
     }
 
     /// Returns whether an object or array is stored as JSON text there.
     fn takes_json_text(&self, binding: &Binding) -> bool {
-        match binding.target {
-            Target::Json => true,
-            Target::Cast(cast) => {
-                !cast.is_time_of_day && self.tree.node(binding.id).primitive == Some(Primitive::String)
-            }
-            _ => false,
+        self.tree.node(binding.id).primitive == Some(Primitive::String)
+    }
+
+    /// Writes a list or map without entries.
+    fn fill_empty(&mut self, id: i32, repetition: i16) {
+        let node = self.tree.node(id);
+        fill(&mut self.rows, node, node.defined, repetition);
+    }
+
+    /// Ends a map with this many entries. Some engines refuse to read a file in which a map has a key twice.
+    fn check_map_keys(&mut self, id: i32, entries: usize) -> Result<(), String> {
+        let first = self.map_keys.len() - entries;
+        let keys = &mut self.map_keys[first..];
+        keys.sort_unstable();
+        if keys.windows(2).any(|pair| pair[0] == pair[1]) {
+            return Err(format!("map {} has a key twice", self.tree.node(id).name));
         }
+        self.map_keys.truncate(first);
+        Ok(())
+    }
+
+    fn map_key(&mut self, id: i32, repetition: i16, name: &str) -> Result<(), String> {
+        let key = self.tree.node(id).primitive.and_then(|primitive| scalars::of_key(primitive, name));
+        key.and_then(|key| self.scalar(id, repetition, key)).ok_or_else(|| mismatch(self.tree.node(id)))?;
+        self.map_keys.push(twox_hash::XxHash3_64::oneshot(name.as_bytes()));
+        Ok(())
+    }
+
+    fn is_row_too_large(&self) -> bool {
+        self.rows.bytes - self.row.1 > ROW_BYTES_MAX
     }
 
     /// Writes nulls for the fields that the struct value with this number has left out.
@@ -211,7 +257,7 @@ impl<'a> Shredder<'a> {
 
     fn check_size(&mut self) -> Result<(), String> {
         self.events += 1;
-        let is_too_large = self.out.rows.bytes - self.out.row.1 > ROW_BYTES_MAX || self.events > EVENTS_MAX;
+        let is_too_large = self.out.is_row_too_large() || self.events > EVENTS_MAX;
         if is_too_large { Err(too_large()) } else { Ok(()) }
     }
 
@@ -229,7 +275,10 @@ impl<'a> Shredder<'a> {
                 Ok(())
             }
             Event::Meaning(scalar)
-                if self.branch.or(self.peek()).is_some_and(|it| matches!(it.target, Target::Cast(_))) =>
+                if self
+                    .branch
+                    .or(self.peek())
+                    .is_some_and(|it| matches!(it.target, Target::Scalar | Target::Cast(_))) =>
             {
                 self.begin_value(Event::Scalar(scalar))?;
                 self.subtree = Some(Subtree { writer: None, place: None, depth: 0 });
@@ -267,15 +316,7 @@ impl<'a> Shredder<'a> {
             Target::Map(key_id, value) => {
                 name.clone_into(frame.key.get_or_insert_default());
                 let repetition = self.begin_entry();
-                let key = self
-                    .out
-                    .tree
-                    .node(*key_id)
-                    .primitive
-                    .and_then(|primitive| scalars::of_key(primitive, name));
-                let written = key.and_then(|key| self.out.scalar(*key_id, repetition, key));
-                written.ok_or_else(|| mismatch(self.out.tree.node(*key_id)))?;
-                self.out.map_keys.push(twox_hash::XxHash3_64::oneshot(name.as_bytes()));
+                self.out.map_key(*key_id, repetition, name)?;
                 self.next = Some((value, repetition));
             }
             _ => {}
@@ -312,15 +353,23 @@ impl<'a> Shredder<'a> {
             }
             (Some((binding, _, _)), Event::Scalar(Scalar::Null)) if binding.id == ROW => return Ok(()),
             (Some((_, Target::Json, _)), Event::Scalar(scalar)) if scalar != Scalar::Null => {}
-            (Some((binding, target, repetition)), Event::Scalar(scalar)) => {
-                let written = self.out.scalar(binding.id, repetition, scalar).or_else(|| match target {
-                    Target::Cast(cast) => {
-                        self.out.cast(binding.id, repetition, *cast, &casts::text_of(scalar))
-                    }
-                    _ => None,
-                });
-                if written.is_some() {
+            (Some((binding, _, repetition)), Event::Scalar(scalar)) => {
+                if self.out.scalar(binding.id, repetition, scalar).is_some() {
                     return self.end_value();
+                }
+                let text = casts::text_of(scalar);
+                if self.out.convert(binding, repetition, &text).is_some() {
+                    return self.end_value();
+                }
+                // The JSON of a payload would not say what these are.
+                match scalar {
+                    Scalar::Decimal(_) => {
+                        return self.reject(place, Json::Number(values::decimal::trimmed(&text).to_owned()));
+                    }
+                    Scalar::Date(_) | Scalar::Timestamp { .. } => {
+                        return self.reject(place, Json::String(text));
+                    }
+                    _ => {}
                 }
             }
             _ => {}
@@ -368,22 +417,12 @@ impl<'a> Shredder<'a> {
             return Ok(());
         };
         extra::object(extra).into_iter().for_each(|extra| self.keep_extra(extra));
-        let node = self.out.tree.node(binding.id);
         match binding.target {
             // The row is filled once Ottla's own columns are written too.
             _ if binding.id == ROW => {}
             Target::Struct(_) | Target::Union(_) => self.out.fill_struct(binding.id, number, repetition),
-            _ if position == 0 => fill(&mut self.out.rows, node, node.defined, repetition),
-            Target::Map(..) => {
-                let first = self.out.map_keys.len() - position;
-                let keys = &mut self.out.map_keys[first..];
-                keys.sort_unstable();
-                // Some engines refuse to read a file with such a map.
-                if keys.windows(2).any(|pair| pair[0] == pair[1]) {
-                    return Err(format!("map {} has a key twice", node.name));
-                }
-                self.out.map_keys.truncate(first);
-            }
+            _ if position == 0 => self.out.fill_empty(binding.id, repetition),
+            Target::Map(..) => self.out.check_map_keys(binding.id, position)?,
             _ => {}
         }
         Ok(())

@@ -13,7 +13,7 @@ use schema_formats::value::{Event, Scalar, Visitor};
 use schema_formats::{Format, Schema, parse_json, parse_json_with_nan};
 
 use crate::debezium::{self, Operation, Unwrapper};
-use crate::evolution::{Binding, Columns};
+use crate::evolution::{Binding, Columns, Target};
 use crate::extra::EXTRA_COLUMN;
 use crate::inference::Inference;
 use crate::key_map::KeyHash;
@@ -56,6 +56,30 @@ enum Reader {
     Schema(Arc<Schema>, Vec<u32>),
 }
 
+/// The schema of Connect's envelope. Every record repeats it, and it is usually far longer than the payload.
+struct Envelope {
+    schema: Json,
+    /// The text before the payload.
+    head: Option<Vec<u8>>,
+    source: Arc<Source>,
+}
+
+impl Envelope {
+    fn head_of(data: &[u8]) -> Option<Vec<u8>> {
+        let mut last = None;
+        values::json::for_each_field(str::from_utf8(data).ok()?, |name, value| {
+            last = (name == "payload").then_some(value);
+        });
+        data.strip_suffix(b"}")?.strip_suffix(last?.as_bytes()).map(<[u8]>::to_vec)
+    }
+
+    /// Parses only the payload, if the text around it is the same as before.
+    fn payload_of(&self, data: &[u8]) -> Option<Json> {
+        let payload = data.strip_prefix(self.head.as_deref()?)?.strip_suffix(b"}")?;
+        parse_json_with_nan(payload).ok().filter(|payload| *payload != Json::Null)
+    }
+}
+
 /// A part, with its schema and message path if it has them.
 type SourceId = (Part, Option<SchemaId>, Vec<u32>);
 
@@ -80,8 +104,8 @@ pub(crate) struct Sources {
     /// The latest schemas of the key's and the value's subject.
     latest: [Option<SchemaId>; 2],
     known: HashMap<SourceId, Result<Arc<Source>, String>>,
-    /// By part, the last schema of an envelope.
-    envelopes: [Option<(Json, Arc<Source>)>; 2],
+    /// By part, the last envelope.
+    envelopes: [Option<Envelope>; 2],
     pub(crate) inference: Inference,
     /// The source of plain JSON, and the shape that it was bound for.
     inferred: Option<(Shape, Arc<Source>)>,
@@ -183,6 +207,20 @@ impl Sources {
         }
     }
 
+    /// Writes a value of plain JSON that needs no change of the columns. Otherwise it returns false, and the value must be located.
+    pub(crate) fn write_plain(&self, record: &Record<'_>, writer: &mut RowWriter) -> bool {
+        let Some((_, source)) = self.inferred.as_ref().filter(|_| self.inference.is_settled()) else {
+            return false;
+        };
+        let Target::Struct(members) = &source.binding.target else { return false };
+        let Some(text) = record.value.and_then(|value| str::from_utf8(value).ok()) else { return false };
+        let may_be_envelope = || text.contains("\"payload\"") && text.contains("\"schema\"");
+        !self.unwraps_debezium
+            && self.decoding(Part::Value, record) == Decoding::Json
+            && !may_be_envelope()
+            && writer.write_json_text(members, text)
+    }
+
     /// Returns `None` if the key or value is null.
     pub(crate) fn locate<'r>(
         &mut self,
@@ -224,6 +262,12 @@ impl Sources {
     }
 
     fn locate_json<'r>(&mut self, part: Part, data: &[u8]) -> Result<Payload<'r>, String> {
+        if let Some(known) = &self.envelopes[part as usize]
+            && let Some(payload) = known.payload_of(data)
+        {
+            let (operation, row) = self.row_of(part, payload)?;
+            return Ok(Payload { source: Arc::clone(&known.source), content: Content::Json(operation, row) });
+        }
         let (schema, (operation, mut row)) =
             match open_envelope(parse_json_with_nan(data).map_err(|error| error.0)?) {
                 // Connect's form of a tombstone.
@@ -238,7 +282,7 @@ impl Sources {
                 self.inference.observe(&row, self.columns.last_id);
                 self.inferred_source()?
             }
-            (schema, _) => self.envelope_source(part, schema)?,
+            (schema, _) => self.envelope_source(part, schema, data)?,
         };
         Ok(Payload { source, content: Content::Json(operation, row) })
     }
@@ -257,11 +301,9 @@ impl Sources {
         Ok(source)
     }
 
-    fn envelope_source(&mut self, part: Part, schema: Json) -> Result<Arc<Source>, String> {
-        if let Some((_, source)) =
-            self.envelopes[part as usize].as_ref().filter(|(known, _)| *known == schema)
-        {
-            return Ok(Arc::clone(source));
+    fn envelope_source(&mut self, part: Part, schema: Json, data: &[u8]) -> Result<Arc<Source>, String> {
+        if let Some(known) = self.envelopes[part as usize].as_ref().filter(|known| known.schema == schema) {
+            return Ok(Arc::clone(&known.source));
         }
         let of = if self.is_event(part) {
             ConnectType::of_field(&schema, debezium::AFTER).ok_or_else(debezium::no_row)?
@@ -270,7 +312,8 @@ impl Sources {
         };
         let shape = of.shape();
         let source = self.bind(part, Reader::Connect(of), shape)?;
-        self.envelopes[part as usize] = Some((schema, Arc::clone(&source)));
+        self.envelopes[part as usize] =
+            Some(Envelope { schema, head: Envelope::head_of(data), source: Arc::clone(&source) });
         Ok(source)
     }
 
@@ -356,12 +399,9 @@ impl Payload<'_> {
             }
             // The text is stored unchanged, so that its numbers keep their digits.
             Content::Bytes(text) if matches!(reader, Reader::JsonText) => {
-                serde_json::from_slice::<serde::de::IgnoredAny>(text)
-                    .map_err(|error| format!("not valid JSON: {error}"))?;
-                writer.write_scalar(
-                    binding,
-                    Scalar::String(str::from_utf8(text).map_err(|error| error.to_string())?),
-                )?;
+                let checked = str::from_utf8(text).ok().filter(|text| values::json::checked(text).is_some());
+                let reason = || parse_json_with_nan(text).err().map_or_else(String::new, |error| error.0);
+                writer.write_scalar(binding, Scalar::String(checked.ok_or_else(reason)?))?;
                 None
             }
             Content::Bytes(payload) => {

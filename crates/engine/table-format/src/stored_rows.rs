@@ -10,6 +10,7 @@ use std::sync::Arc;
 use hashbrown::HashMap;
 
 use crate::batch::Batch;
+use crate::convert::Origin;
 use crate::index::{KeyIndex, Location};
 use crate::manifest::FileInfo;
 use crate::partition::Partition;
@@ -32,6 +33,14 @@ pub struct IncompleteBatch {
     /// Complete rows that are not written yet, and their positions in `partitions`.
     complete: (Rows, Vec<Option<u32>>),
     row_group_bytes: usize,
+    unresolved: Vec<Unresolved>,
+}
+
+/// A record that is left out, because the table lacks the value of its placeholder.
+#[derive(Debug)]
+pub struct Unresolved {
+    pub(crate) origin: Origin,
+    pub(crate) column: String,
 }
 
 impl IncompleteBatch {
@@ -43,7 +52,13 @@ impl IncompleteBatch {
         row_group_bytes: usize,
     ) -> Result<Self, String> {
         let Batch { rows, partitions, mut groups, upserts } = batch;
-        // The keys of the remaining rows lead to the replaced ones until they are written.
+        // First, because the batch deletes the row of a key that has changed.
+        let mut stored = HashMap::new();
+        for row in upserts.unavailable.values().filter(|row| row.stored_columns().next().is_some()) {
+            if !stored.contains_key(&row.key) {
+                stored.insert(row.key, index.locate(&row.key)?);
+            }
+        }
         index.drop_replaced(&rows, &upserts, &mut groups)?;
         let remaining: Vec<usize> = (0..rows.count).filter(|row| groups[*row].is_some()).collect();
         let mut batch = Self {
@@ -56,10 +71,11 @@ impl IncompleteBatch {
             partitions,
             groups,
             row_group_bytes,
+            unresolved: Vec::new(),
         };
         for row in remaining {
             let unavailable = batch.unavailable.get(&row).filter(|it| it.stored_columns().next().is_some());
-            match unavailable.map(|it| batch.index.locate(&it.key)).transpose()?.flatten() {
+            match unavailable.and_then(|it| stored.remove(&it.key)?) {
                 Some(location) => _ = batch.waiting.insert(location, row),
                 None => batch.push(row, &BTreeMap::new(), 0)?,
             }
@@ -110,7 +126,7 @@ impl IncompleteBatch {
             .try_for_each(|((_, position), row)| self.push(row, &stored, (position - first) as usize))
     }
 
-    /// Completes a row. A placeholder for a stored value stays if `stored` lacks its column.
+    /// Completes a row, or leaves it out if one of its values is neither in the batch nor in `stored`.
     fn push(
         &mut self,
         row: usize,
@@ -118,6 +134,17 @@ impl IncompleteBatch {
         stored_row: usize,
     ) -> Result<(), String> {
         let ((rows, groups), unavailable) = (&mut self.complete, self.unavailable.get(&row));
+        let is_missing = |(position, previous): &&(usize, Previous)| {
+            !matches!(previous, Previous::InBatch(_))
+                && (*previous == Previous::Missing || !stored.contains_key(position))
+        };
+        if let Some(Unavailable { origin, columns, .. }) = unavailable
+            && let Some((position, _)) = columns.iter().find(is_missing)
+        {
+            let column = rows.schema.column(*position).path().parts()[0].clone();
+            self.unresolved.push(Unresolved { origin: *origin, column });
+            return Ok(());
+        }
         for (position, (own, into)) in self.columns.iter().zip(&mut rows.columns).enumerate() {
             rows.bytes += match (unavailable.and_then(|it| it.previous(position)), stored.get(&position)) {
                 (Some(Previous::InBatch(earlier)), _) => own.copy_row(earlier, into),
@@ -136,16 +163,16 @@ impl IncompleteBatch {
         self.sink.write_partitions(rows, &self.partitions, &groups, Some(&mut self.index))
     }
 
-    /// Writes the last rows.
+    /// Writes the last rows. The unresolved records must go to [`Converter::reject`](crate::Converter::reject).
     ///
     /// # Errors
     /// A stored row was in none of the row groups.
-    pub fn finish(mut self) -> Result<(Sink, KeyIndex), String> {
+    pub fn finish(mut self) -> Result<(Sink, KeyIndex, Vec<Unresolved>), String> {
         if let Some((url, position)) = self.waiting.keys().next() {
             return Err(format!("{url} lacks row {position}"));
         }
         self.write()?;
-        Ok((self.sink, self.index))
+        Ok((self.sink, self.index, self.unresolved))
     }
 }
 

@@ -1,6 +1,8 @@
 //! A table in memory, through its whole life. `tests/tables` reads real tables with other engines.
 
+mod changes;
 mod columns;
+mod conversions;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -69,7 +71,11 @@ impl Lake {
     }
 
     fn converter(&self) -> Converter {
-        let settings = TableSettings {
+        Converter::new(&self.table, "t", self.settings(), Box::new(NoSchemas)).unwrap()
+    }
+
+    fn settings(&self) -> TableSettings {
+        TableSettings {
             name: "t".to_owned(),
             is_upsert: self.is_upsert,
             key: Decoding::Bytes,
@@ -82,8 +88,7 @@ impl Lake {
             on_invalid: OnInvalid::Stop,
             snapshot_retention_ms: RETENTION_MS,
             hold_ms: 0,
-        };
-        Converter::new(&self.table, "t", settings, Box::new(NoSchemas)).unwrap()
+        }
     }
 
     fn checkpoint(&self) -> Checkpoint {

@@ -2,15 +2,20 @@
 //!
 //! PostgreSQL does not log a large value that an update leaves unchanged, and Debezium sends a placeholder instead. The value is then in
 //! the key's previous row: earlier in the batch, or in a file, which `stored_rows` reads.
+//!
+//! A change of the primary key arrives as a deletion and a creation, and the value is in the deleted row. That is known only if the topic
+//! has one partition, where the two are consecutive. A placeholder without a value is never stored.
 
+use crate::convert::Origin;
 use crate::key_map::KeyHash;
 use crate::rows::{Cell, Column, Rows};
 
 const PLACEHOLDER: &[u8] = b"__debezium_unavailable_value";
-/// The placeholder in JSON without a schema if the column has bytes, and in an array of UUIDs.
-const SPELLINGS: [&[u8]; 4] = [
+/// The placeholder in JSON without a schema if the column has bytes, in an `hstore`, and in an array of UUIDs.
+const SPELLINGS: [&[u8]; 5] = [
     PLACEHOLDER,
     b"X19kZWJleml1bV91bmF2YWlsYWJsZV92YWx1ZQ==",
+    br#"{"__debezium_unavailable_value":"__debezium_unavailable_value"}"#,
     b"b68a35a7-17ad-35b3-af2a-ae46edb4545a",
     &0xb68a_35a7_17ad_35b3_af2a_ae46_edb4_545a_u128.to_be_bytes(),
 ];
@@ -18,6 +23,8 @@ const SPELLINGS: [&[u8]; 4] = [
 /// A row that has placeholders.
 #[derive(Debug)]
 pub(crate) struct Unavailable {
+    pub(crate) origin: Origin,
+    /// The key of the stored row that has values for it.
     pub(crate) key: KeyHash,
     /// The position of each such column, and the row that has its value.
     pub(crate) columns: Vec<(usize, Previous)>,
@@ -27,6 +34,8 @@ pub(crate) struct Unavailable {
 pub(crate) enum Previous {
     InBatch(usize),
     Stored,
+    /// The key has no row.
+    Missing,
 }
 
 fn ends_with_placeholder(column: &Column) -> bool {

@@ -17,7 +17,7 @@ use tokio::time::{Instant, sleep};
 
 use super::common::{Common, Session};
 use super::ui::{Failure, Outcome, escape};
-use super::words::{count, parse_assignment, parse_span};
+use super::words::{count, parse_assignment, parse_span, span};
 
 const ENABLE_HELP: &str = "Examples:\n  ottla table enable orders\n  ottla table enable customers mode=upsert unwrap=debezium\n  \
      ottla table enable clicks 'partition.by=hour(_kafka_time)' --dry-run\n\n\
@@ -40,9 +40,9 @@ pub(crate) enum TableVerb {
     Connect(ConnectArgs),
     /// Commit the topic's records now, and wait for that
     Flush(WaitArgs),
-    /// Copy a table so that each field has one column, with its type from the setting `types`
+    /// Remove deleted rows from a table's files, and apply the setting `types`
     Rewrite(WaitArgs),
-    /// Stop writing a table, and keep it
+    /// Commit the topic's records, stop writing the table, and keep it
     Disable(NameArgs),
     /// Continue a stopped table
     Resume(ResumeArgs),
@@ -166,7 +166,7 @@ async fn set(
 fn done(session: &Session, report: &TableReport, (past, present): (&str, &str), detail: &str) -> Outcome {
     let verb = if session.common.dry_run { format!("would {present}") } else { past.to_owned() };
     let mut outcome = Outcome::default();
-    let item = json!({ "namespace": report.namespace, "name": report.name, "topic": report.topic, "rows": report.rows });
+    let item = json!({ "namespace": report.namespace, "name": report.name, "topic": report.topic, "rows": report.rows, "cleanup_ms": report.cleanup_ms });
     outcome.done(&format!("{verb} table {}.{}{detail}", report.namespace, report.name), item);
     outcome
 }
@@ -259,7 +259,13 @@ async fn rewrite(session: &Session, args: &WaitArgs) -> Result<Outcome, Failure>
             format!("table {}: {}", report.name, left.join("; ")),
         ));
     }
-    let mut outcome = done(session, &report, wording, &format!(": {} rows", count(report.rows)));
+    let cleanup = report.cleanup_ms.map_or_default(|ms| {
+        // `span` rounds down to its second unit.
+        let seconds = ms.unsigned_abs().div_ceil(1000);
+        let unit = if seconds >= 86_400 { 3_600 } else { 60 };
+        format!("; the replaced files will be gone within {}", span(seconds.next_multiple_of(unit)))
+    });
+    let mut outcome = done(session, &report, wording, &format!(": {} rows{cleanup}", count(report.rows)));
     others.iter().for_each(|note| outcome.note(&escape(note)));
     Ok(outcome)
 }
@@ -275,7 +281,12 @@ async fn turn_off(session: &Session, report: &TableReport) -> Result<(), Failure
 async fn disable(session: &Session, name: &str) -> Result<Outcome, Failure> {
     let report = find(session, name).await?;
     turn_off(session, &report).await?;
-    Ok(done(session, &report, ("disabled", "disable"), ""))
+    // The broker has waited for the table, but not beyond a limit.
+    let after = find(session, &report.name).await.ok().filter(|_| !session.common.dry_run);
+    let lag = after.and_then(|after| after.lag_records).filter(|lag| *lag > 0);
+    let detail = lag
+        .map_or_default(|lag| format!(": it lacks the topic's last {} offsets", count(lag.unsigned_abs())));
+    Ok(done(session, &report, ("disabled", "disable"), &detail))
 }
 
 /// Requests a drop. The brokers check last whether the table is enabled, so a drop that they refuse for another reason changes nothing.

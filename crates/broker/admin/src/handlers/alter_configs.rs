@@ -15,7 +15,7 @@ use protocol::messages::alter_configs::{
 use protocol::{Decoder, UnknownTags};
 
 use super::changed_configs::{Key, apply_changes, check_direct_cordons, check_names, target};
-use super::{config_permissions, enabling_tiering};
+use super::{config_permissions, disabling_tables, enabling_tiering};
 
 pub(super) const VERSIONS: RangeInclusive<i16> = 0..=2;
 
@@ -25,6 +25,7 @@ pub(super) fn handle(context: RequestContext, input: Decoder) -> protocol::wire:
 
 async fn alter(context: RequestContext, request: AlterConfigsRequest) -> AlterConfigsResponse {
     let node = &context.node;
+    disabling_tables::wait(&context, &request).await;
     let mut not_yet = enabling_tiering::refused(&context, &request).await;
     let keys: Vec<Key> =
         request.resources.iter().map(|it| (it.resource_type, it.resource_name.clone())).collect();

@@ -14,11 +14,16 @@ use protocol::messages::incremental_alter_configs::IncrementalAlterConfigsReques
 use protocol::{Decoder, Message as _};
 use security::acl::Operation;
 
-use super::{alter_configs, enabling_tiering, incremental_alter_configs};
+use super::{alter_configs, disabling_tables, enabling_tiering, incremental_alter_configs};
 
 pub(super) const ALTER: Forwarding = Forwarding {
     is_local: is_local_alter,
-    check_local: |context, input| Box::pin(enabling_tiering::is_refused(context, input)),
+    check_local: |context, input| {
+        Box::pin(async move {
+            disabling_tables::wait_before_forwarding(context, input.clone()).await;
+            enabling_tiering::is_refused(context, input).await
+        })
+    },
     ..Forwarding::ALWAYS
 };
 

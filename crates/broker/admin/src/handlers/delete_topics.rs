@@ -2,21 +2,27 @@
 //!
 //! Version 5 added messages, and refuses beyond the client's quota (KIP-599); 6 (KIP-516) deletion by topic id. Returns when
 //! the deletion is committed; the files go after `log.segment.delete.delay.ms`.
+//!
+//! A topic's table first takes the remaining records. The broker that receives the request waits for that, because a controller cannot read
+//! a topic's offsets. If the table does not finish, the error is POLICY_VIOLATION: clients take REQUEST_TIMED_OUT for a deletion in progress.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeMap, HashMap, HashSet};
 use std::ops::RangeInclusive;
 
 use config::keys;
+use futures_util::future::join_all;
 use metadata::MetadataImage;
 use model::{ApiError, ErrorCode, Uuid};
 use network::connection::Reply;
+use node::api::Forwarding;
 use node::context::RequestContext;
 use node::responses::entries::occurrences;
+use node::table_topics::{self, Unfinished};
 use protocol::messages::delete_topics::{
     DeletableTopicResult, DeleteTopicState, DeleteTopicsRequest, DeleteTopicsResponse,
 };
-use protocol::{Decoder, Str};
-use security::acl::{Operation, ResourceType};
+use protocol::{Decoder, Message as _, Str};
+use security::acl::{CLUSTER_NAME, Operation, ResourceType};
 
 use super::mutation_quota::MutationQuota;
 
@@ -24,12 +30,42 @@ pub(super) const VERSIONS: RangeInclusive<i16> = 0..=6;
 /// First version with topic ids.
 const TOPIC_IDS_SINCE: i16 = 6;
 const STRICT_QUOTA_SINCE: i16 = 5;
+/// The timeout for checking the tables again, after the wait before forwarding.
+const RECHECK_TIMEOUT_MS: i32 = 1_000;
+
+pub(super) const FORWARDING: Forwarding = Forwarding {
+    check_local: |context, mut input| {
+        Box::pin(async move {
+            let Ok(request) = DeleteTopicsRequest::read(&mut input, context.api_version) else {
+                return false;
+            };
+            !unfinished_tables(context, &request, request.timeout_ms).await.is_empty()
+        })
+    },
+    ..Forwarding::ALWAYS
+};
 
 pub(super) fn handle(context: RequestContext, input: Decoder) -> protocol::wire::Result<Reply> {
     context.answer_later(input, delete)
 }
 
 async fn delete(context: RequestContext, request: DeleteTopicsRequest) -> DeleteTopicsResponse {
+    // A broker that is not the controller gets here only after it has waited.
+    let can_delete = context.node.controller.is_active();
+    let timeout_ms = if can_delete { request.timeout_ms } else { RECHECK_TIMEOUT_MS };
+    let unfinished = unfinished_tables(&context, &request, timeout_ms).await;
+    let is_finished = |(name, id): (Str, Uuid)| -> Resolved {
+        let error = match unfinished.get(&id) {
+            Some(error) => error.clone(),
+            // After NOT_CONTROLLER, a client would repeat the whole request until it times out.
+            None if !can_delete && !unfinished.is_empty() => ApiError::new(
+                ErrorCode::OperationNotAttempted,
+                "The table of another topic in this request has not finished. Delete this topic separately.",
+            ),
+            None => return Ok((name, id)),
+        };
+        Err(Some((Some(name), id, error)))
+    };
     let image = context.node.image();
     let topics: Vec<DeleteTopicState> = if context.api_version >= TOPIC_IDS_SINCE {
         request.topics
@@ -46,8 +82,10 @@ async fn delete(context: RequestContext, request: DeleteTopicsRequest) -> Delete
         quota.take(partitions).map_err(|error| Some((Some(name.clone()), id, error)))?;
         Ok((name, id))
     };
-    let found: Vec<Resolved> =
-        topics.iter().map(|topic| resolver.find(topic).and_then(&mut within_quota)).collect();
+    let found: Vec<Resolved> = topics
+        .iter()
+        .map(|topic| resolver.find(topic).and_then(is_finished).and_then(&mut within_quota))
+        .collect();
     let ids: Vec<Uuid> = found.iter().filter_map(|found| found.as_ref().ok().map(|(_, id)| *id)).collect();
     let mut deleted = context.node.controller.delete_topics(ids).await.into_iter();
     let mut responses = Vec::with_capacity(found.len());
@@ -70,6 +108,42 @@ async fn delete(context: RequestContext, request: DeleteTopicsRequest) -> Delete
     }
     let throttle_time_ms = quota.throttle_time_ms();
     DeleteTopicsResponse { responses, throttle_time_ms, ..DeleteTopicsResponse::default() }
+}
+
+/// Lets the tables of the request's topics finish, and returns the refusal for each topic whose table has not.
+async fn unfinished_tables(
+    context: &RequestContext,
+    request: &DeleteTopicsRequest,
+    timeout_ms: i32,
+) -> HashMap<Uuid, ApiError> {
+    let node = &context.node;
+    if context.on_controller || !node.config.get_bool(keys::DELETE_TOPIC_ENABLE) {
+        return HashMap::new();
+    }
+    let image = node.image();
+    let named = request.topic_names.iter().chain(request.topics.iter().filter_map(|it| it.name.as_ref()));
+    let by_id = request.topics.iter().filter_map(|topic| image.topic_by_id(topic.topic_id));
+    let topics = named.filter_map(|name| image.topic(name)).chain(by_id);
+    let mut tables = BTreeMap::new();
+    for topic in topics {
+        if let Some(settings) = table_topics::settings(&node.config, &image, &topic.name)
+            && (context.may_quietly(Operation::Delete, ResourceType::Cluster, CLUSTER_NAME)
+                || context.may_quietly(Operation::Delete, ResourceType::Topic, &topic.name))
+        {
+            tables.insert(topic.name.to_string(), (topic.id, settings.name));
+        }
+    }
+    let refusals = tables.into_iter().map(|(topic, (id, table))| async move {
+        let cause = match table_topics::finish(node, &topic, None, timeout_ms).await.err()? {
+            Unfinished::Behind => format!("has not caught up yet. Run `ottla table flush {table}`, and try again"),
+            Unfinished::Stopped => format!("is stopped, and lacks records. See `ottla table describe {table}`"),
+        };
+        let message = format!(
+            "The table of topic {topic} {cause}. To give up those records, run `ottla table disable {table}` first."
+        );
+        Some((id, ApiError::new(ErrorCode::PolicyViolation, message)))
+    });
+    join_all(refusals).await.into_iter().flatten().collect()
 }
 
 const DENIED: &str = "Topic authorization failed.";

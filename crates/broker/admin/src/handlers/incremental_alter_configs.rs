@@ -20,7 +20,7 @@ use protocol::messages::incremental_alter_configs::{
 use protocol::{Decoder, UnknownTags};
 
 use super::changed_configs::{Key, apply_changes, check_direct_cordons, check_names, target};
-use super::{broker_loggers, config_permissions, enabling_tiering};
+use super::{broker_loggers, config_permissions, disabling_tables, enabling_tiering};
 
 pub(super) const VERSIONS: RangeInclusive<i16> = 0..=1;
 
@@ -33,6 +33,7 @@ async fn alter(
     request: IncrementalAlterConfigsRequest,
 ) -> IncrementalAlterConfigsResponse {
     let node = &context.node;
+    disabling_tables::wait(&context, &request).await;
     let mut not_yet = enabling_tiering::refused(&context, &request).await;
     let keys: Vec<Key> =
         request.resources.iter().map(|it| (it.resource_type, it.resource_name.clone())).collect();

@@ -3,16 +3,21 @@
 //! Offset −1 means the high watermark. Records already acknowledged to an `acks=1` producer are included, and
 //! their commit is awaited. The response is sent once all live replicas have checkpointed the new offset, so that
 //! neither a failover nor a power loss brings the records back. Compact-only topics, mirror topics, `__remote_log_metadata` and `_schemas` do not allow it.
+//!
+//! A topic's table first takes the records. Nothing is deleted if it is too slow (REQUEST_TIMED_OUT) or stopped (POLICY_VIOLATION).
 
+use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 
-use model::{ErrorCode, Offset, clamp};
+use futures_util::future::join_all;
+use model::{ErrorCode, LeaderEpoch, Offset, clamp};
 use network::file_work;
-use node::clock;
 use node::context::RequestContext;
 use node::internal_topics::schemas_topic;
+use node::table_topics::{self, Unfinished};
 use node::topics::{REMOTE_LOG_METADATA, is_internal};
+use node::{Node, clock};
 use protocol::messages::delete_records::{
     DeleteRecordsPartition, DeleteRecordsPartitionResult, DeleteRecordsRequest, DeleteRecordsResponse,
     DeleteRecordsTopicResult,
@@ -46,7 +51,7 @@ pub(super) async fn handle(context: RequestContext, request: DeleteRecordsReques
         };
         (topic.name, topic.partitions.iter().map(find).collect::<Vec<_>>())
     });
-    let partition_params: Vec<_> = partition_params.collect();
+    let mut partition_params: Vec<_> = partition_params.collect();
     let partitions = partition_params.iter().flat_map(|(_, partitions)| partitions);
     let found: Vec<Deletion> = partitions.filter_map(|(_, deletion)| deletion.clone().ok()).collect();
     let written = file_work::run(move || {
@@ -60,6 +65,10 @@ pub(super) async fn handle(context: RequestContext, request: DeleteRecordsReques
         // Ignore the result: whatever is committed by then can be deleted.
         drop(partition.wait_for_high_watermark(end, deadline).await);
     }
+    let tables = partition_params.iter_mut();
+    let tables = tables
+        .map(|(topic, partitions)| wait_for_table(&context.node, topic, partitions, request.timeout_ms));
+    join_all(tables.collect::<Vec<_>>()).await;
     // Delete in all partitions before waiting, so that the followers catch up in parallel.
     let deleted = file_work::run(move || {
         let delete =
@@ -110,6 +119,43 @@ fn find(topic: Option<&Topic>, requested: &DeleteRecordsPartition) -> Result<Del
         return Err(ErrorCode::PolicyViolation);
     }
     Ok((partition, Some(Offset(requested.offset)).filter(|offset| offset.0 != HIGH_WATERMARK)))
+}
+
+/// Waits until the topic's table has the records that are to be deleted, and otherwise fails their deletions.
+async fn wait_for_table(
+    node: &Node,
+    topic: &str,
+    deletions: &mut [(i32, Result<Deletion, ErrorCode>)],
+    timeout_ms: i32,
+) {
+    if table_topics::settings(&node.config, &node.image(), topic).is_none() {
+        return;
+    }
+    let mut ends = BTreeMap::new();
+    for (index, deletion) in deletions.iter_mut() {
+        let Ok((partition, before)) = deletion else { continue };
+        match partition.offsets(LeaderEpoch::NONE, clock::now()) {
+            Ok(offsets) => {
+                // The high watermark moves during the wait.
+                let end = *before.get_or_insert(offsets.high_watermark);
+                if offsets.log_start_offset < end && end <= offsets.high_watermark {
+                    ends.insert(*index, end.0);
+                } else if end > offsets.high_watermark {
+                    *deletion = Err(ErrorCode::OffsetOutOfRange);
+                }
+            }
+            Err(error) => *deletion = Err(error.error_code()),
+        }
+    }
+    let error = match table_topics::finish(node, topic, Some(ends.clone()), timeout_ms).await {
+        Ok(()) => return,
+        Err(Unfinished::Behind) => ErrorCode::RequestTimedOut,
+        Err(Unfinished::Stopped) => ErrorCode::PolicyViolation,
+    };
+    deletions
+        .iter_mut()
+        .filter(|(index, _)| ends.contains_key(index))
+        .for_each(|(_, deletion)| *deletion = Err(error));
 }
 
 /// Deletes the records, and returns the partition with its new log start offset.

@@ -55,6 +55,7 @@ pub(super) async fn join(
         end_offsets: EndOffsets::new(&live, &replicas),
         retention_time,
         restored_logs: node::restored_logs::RestoredLogs::default(),
+        tables: std::sync::OnceLock::new(),
         live,
         log_manager,
         replicas,

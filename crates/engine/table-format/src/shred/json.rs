@@ -1,21 +1,22 @@
 //! Writes parsed JSON into columns. Unlike events, that has the digits of its numbers.
 
 use schema_formats::Format;
+use schema_formats::connect_envelope::variable_decimal;
 use schema_formats::json::Json;
 use schema_formats::value::{Event, Scalar};
 
 use super::{RowWriter, Shredder};
-use crate::evolution::{Binding, Target};
-use crate::extra;
-use crate::scalars::is_double;
-use crate::schema::Primitive;
+use crate::casts::Cast;
+use crate::evolution::{Binding, ROW, Target};
+use crate::schema::{EXACT_MAX, Primitive};
+use crate::{extra, scalars};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum JsonSource {
     Plain,
     /// It has a JSON Schema, whose `number` is a double however it is written.
     Declared,
-    /// It was read from columns, which may have NaN.
+    /// It was read from columns.
     Stored,
 }
 
@@ -39,39 +40,71 @@ impl RowWriter {
         json: &Json,
         source: JsonSource,
     ) -> Option<()> {
-        let primitive = self.tree.node(binding.id).primitive?;
-        let is_nested = matches!(json, Json::Array(_) | Json::Object(_));
-        if matches!(binding.target, Target::Json) || is_nested && self.takes_json_text(binding) {
-            return self.scalar(binding.id, repetition, Scalar::String(&extra::text(json)));
-        }
-        let (scalar, text) = match json {
-            Json::Bool(value) => (Some(Scalar::Bool(*value)), if *value { "true" } else { "false" }),
-            Json::String(text) => (Some(Scalar::String(text)), &**text),
-            Json::Number(digits) => (number(primitive, digits, source), &**digits),
-            Json::Null | Json::Array(_) | Json::Object(_) => return None,
-        };
-        scalar.and_then(|scalar| self.scalar(binding.id, repetition, scalar)).or_else(|| {
-            match binding.target {
-                Target::Cast(cast) => self.cast(binding.id, repetition, cast, text),
-                _ => None,
+        match json {
+            _ if matches!(binding.target, Target::Json) => {
+                self.string(binding, repetition, &extra::text(json))
             }
-        })
+            Json::Bool(value) => self.boolean(binding, repetition, *value),
+            Json::String(text) => self.string(binding, repetition, text),
+            Json::Number(digits) => {
+                if digits.len() > f64::DIGITS as usize && digits.parse().is_ok_and(is_large) {
+                    self.large_integers.insert(binding.id);
+                }
+                self.number(binding, repetition, digits, source)
+            }
+            _ if let Some(digits) = declared_decimal(binding, json, source) => {
+                self.number(binding, repetition, &digits, source)
+            }
+            _ if self.takes_json_text(binding) => {
+                self.scalar(binding.id, repetition, Scalar::String(&extra::text(json)))
+            }
+            _ => None,
+        }
+    }
+
+    pub(super) fn boolean(&mut self, binding: &Binding, repetition: i16, value: bool) -> Option<()> {
+        self.scalar(binding.id, repetition, Scalar::Bool(value))
+            .or_else(|| self.convert(binding, repetition, if value { "true" } else { "false" }))
+    }
+
+    pub(super) fn string(&mut self, binding: &Binding, repetition: i16, text: &str) -> Option<()> {
+        self.scalar(binding.id, repetition, Scalar::String(text))
+            .or_else(|| self.convert(binding, repetition, text))
+    }
+
+    pub(super) fn number(
+        &mut self,
+        binding: &Binding,
+        repetition: i16,
+        digits: &str,
+        source: JsonSource,
+    ) -> Option<()> {
+        let mut bytes = Vec::new();
+        let scalar = match self.tree.node(binding.id).primitive? {
+            Primitive::Double if source == JsonSource::Declared => {
+                scalars::nearest_double(digits).map(Scalar::Double)
+            }
+            Primitive::Double => scalars::double(digits).map(Scalar::Double),
+            exact @ (Primitive::Int | Primitive::Long | Primitive::Decimal { .. }) => {
+                Cast::default().parse(exact, digits, &mut bytes)
+            }
+            _ => None,
+        };
+        scalar
+            .and_then(|scalar| self.scalar(binding.id, repetition, scalar))
+            .or_else(|| self.convert(binding, repetition, digits))
     }
 }
 
-fn number(primitive: Primitive, digits: &str, source: JsonSource) -> Option<Scalar<'static>> {
-    if primitive != Primitive::Double
-        && let Ok(integer) = digits.parse()
-    {
-        return Some(Scalar::Long(integer));
-    }
-    let number: f64 = digits.parse().ok()?;
-    let is_held = match source {
-        JsonSource::Plain => is_double(digits),
-        JsonSource::Declared => number.is_finite(),
-        JsonSource::Stored => is_double(digits) || digits.ends_with(char::is_alphabetic),
-    };
-    is_held.then_some(Scalar::Double(number))
+/// Returns whether a double would round the integer.
+pub(super) fn is_large(number: i64) -> bool {
+    number.unsigned_abs() > EXACT_MAX
+}
+
+/// Returns the digits of Debezium's decimal with a scale of its own, if a JSON Schema declares one there.
+fn declared_decimal(binding: &Binding, json: &Json, source: JsonSource) -> Option<String> {
+    (source == JsonSource::Declared && matches!(binding.target, Target::Cast(_))).then_some(())?;
+    Some(variable_decimal(json, &mut Vec::new())?.to_string())
 }
 
 impl Shredder<'_> {
@@ -103,8 +136,18 @@ impl Shredder<'_> {
                 items.iter().try_for_each(|item| self.json(item, source))?;
                 self.close()?;
             }
+            // PHP writes an empty object as an array.
+            (Target::Struct(_) | Target::Map(..), Json::Array(items))
+                if items.is_empty() && binding.id != ROW =>
+            {
+                self.open(binding, repetition);
+                self.close()?;
+            }
             _ if self.out.json_value(binding, repetition, json, source).is_some() => {}
-            _ => return self.reject(Some((binding, repetition)), json.clone()),
+            _ => {
+                let json = declared_decimal(binding, json, source).map_or_else(|| json.clone(), Json::Number);
+                return self.reject(Some((binding, repetition)), json);
+            }
         }
         self.end_value()
     }

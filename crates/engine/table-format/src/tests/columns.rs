@@ -8,19 +8,19 @@ use crate::rows::Rows;
 use crate::tree::Tree;
 
 impl Lake {
-    fn of_json() -> Self {
+    pub(super) fn of_json() -> Self {
         Self { value: Decoding::Json, ..Self::new(false) }
     }
 
     /// Commits records as a broker does, and returns the remaining flaws.
-    fn append_json(&mut self, records: &[impl ToString]) -> Vec<Flaw> {
+    pub(super) fn append_json(&mut self, records: &[impl ToString]) -> Vec<Flaw> {
         let texts: Vec<String> = records.iter().map(ToString::to_string).collect();
         let mut change =
             self.convert_all(&texts.iter().map(|text| (0, Some(&**text), (0, 0))).collect::<Vec<_>>());
-        let copier = change.rewrite_copier(&self.table, &self.types).unwrap();
-        if let Some(mut copier) = copier.filter(|_| change.has_replaceable_columns()) {
-            let committed = self.live_files();
-            let all: Vec<FileInfo> = committed.iter().chain(change.files()).cloned().collect();
+        let committed = self.live_files();
+        let mut copied = committed.clone();
+        while let Some(mut copier) = change.rewrite_copier(&self.table, &self.types).unwrap() {
+            let all: Vec<FileInfo> = copied.drain(..).chain(change.files().cloned()).collect();
             let sink = self.copy(&all, &mut copier, None);
             change = change.rewritten(sink, copier, &committed);
         }
@@ -30,7 +30,7 @@ impl Lake {
         flaws
     }
 
-    fn columns(&self) -> Vec<String> {
+    pub(super) fn columns(&self) -> Vec<String> {
         let fields = self.table.columns().unwrap().schema.fields.into_iter();
         fields
             .filter(|it| !it.name.starts_with("_kafka"))
@@ -39,7 +39,7 @@ impl Lake {
     }
 
     /// Returns the rows in the order of their records, without nulls, and with the extra column as `extra`.
-    fn rows(&self) -> Vec<Value> {
+    pub(super) fn rows(&self) -> Vec<Value> {
         let mut columns = self.table.columns().unwrap();
         for field in &columns.schema.fields {
             let alias = [("_kafka_offset", ".offset"), ("_kafka_extra", ".extra")]
@@ -138,21 +138,43 @@ fn deep_fields_leave_room_for_shallow_ones() {
 }
 
 #[test]
-fn an_odd_value_costs_only_itself() {
+fn an_odd_value_widens_its_column_as_far_as_necessary() {
     let mut lake = Lake::of_json();
-    lake.append_json(&[r#"{"id":9007199254740993,"n":1}"#]);
     lake.append_json(&[
-        r#"{"id":0.5,"n":NaN,"new":1}"#,
-        r#"{"id":9007199254740995,"n":18446744073709551616}"#,
+        r#"{"id":9007199254740993,"n":1,"code":7,"tags":[1],"in":{"a":1},"deep":[{"b":true}]}"#,
     ]);
-    lake.append_json(&[r#"{"n":0.5}"#]);
+    let odd = r#"{"id":0.5,"n":"19.99","code":"007","tags":[2,"x"],"in":"n/a","deep":[{},{"b":2}]}"#;
+    assert_eq!(lake.append_json(&[odd]), []);
+    assert_eq!(lake.append_json(&[r#"{"id":2,"n":3,"code":8,"tags":[3],"in":{"a":2}}"#]), []);
+    let deep = "deep list<struct<b: string>>";
+    assert_eq!(
+        lake.columns(),
+        ["id decimal(20, 1)", "n double", "code string", "tags list<string>", "in string", deep]
+    );
     let expected = [
-        json!({ "id": 9_007_199_254_740_993_u64, "n": 1 }),
-        json!({ "new": 1, "extra": r#"{"id":0.5,"n":"NaN"}"# }),
-        json!({ "id": 9_007_199_254_740_995_u64, "extra": r#"{"n":18446744073709551616}"# }),
-        json!({ "n": 0.5 }),
+        json!({ "id": 9_007_199_254_740_993.0, "n": 1, "code": "7", "tags": ["1"], "in": r#"{"a":1}"#, "deep": [{ "b": "true" }] }),
+        json!({ "id": 0.5, "n": 19.99, "code": "007", "tags": ["2", "x"], "in": "n/a", "deep": [{}, { "b": "2" }] }),
+        json!({ "id": 2.0, "n": 3, "code": "8", "tags": ["3"], "in": r#"{"a":2}"# }),
     ];
     assert_eq!(lake.rows(), expected);
+}
+
+#[test]
+fn a_search_finds_the_values_that_an_earlier_release_has_hidden() {
+    let mut lake = Lake::of_json();
+    let change = lake.convert_all(&[r#"{"n":1}"#, r#"{"n":"A-2"}"#].map(|text| (0, Some(text), (0, 0))));
+    lake.commit(change);
+    Arc::make_mut(&mut lake.table).properties.remove("ottla.misfits").unwrap();
+    let mut change = lake.convert_all(&[]);
+    assert_eq!(change.flaws(&lake.table, &lake.types), []);
+    let mut search = change.misfit_search().unwrap();
+    for (file, span) in lake.live_files().iter().map(|info| lake.open(info)) {
+        search.search(&file, (0, span), None).unwrap();
+    }
+    change.set_misfits(search);
+    lake.commit(change);
+    assert_eq!(lake.append_json(&[json!({ "n": 3 })]), []);
+    assert_eq!(lake.rows(), ["1", "A-2", "3"].map(|n| json!({ "n": n })));
 }
 
 #[test]
@@ -169,7 +191,8 @@ fn fixed_types_apply_to_stored_and_new_values_alike() {
     let mut late = Lake::of_json();
     records.chunks(1).for_each(|record| drop(late.append_json(record)));
     late.types = types;
-    assert_eq!(late.append_json(&records[..0]), []);
+    let remedies: Vec<Remedy> = late.append_json(&records[..0]).iter().map(|flaw| flaw.remedy).collect();
+    assert_eq!(remedies, [Remedy::ChangeType; 2]);
     let columns = [
         "amount decimal(20, 2)",
         "at timestamptz",
@@ -192,24 +215,22 @@ fn an_odd_value_at_the_start_of_a_commit_does_not_replace_a_column_with_a_fixed_
     let mut lake = Lake { types, ..Lake::of_json() };
     let usual = json!({ "amount": 1.5, "in": { "day": "2026-07-01" }, "prices": { "tea": 2.5 } });
     let odd = r#"{"amount":[7],"in":"n/a","prices":{"tea":[1]}}"#;
-    for record in [usual.to_string(), odd.to_owned(), usual.to_string()] {
-        assert_eq!(lake.append_json(&[record]), []);
+    let broken = ["amount", "in", "prices"];
+    for (record, broken) in
+        [(usual.to_string(), &[][..]), (odd.to_owned(), &broken), (usual.to_string(), &broken)]
+    {
+        let flaws = lake.append_json(&[record]);
+        assert!(flaws.iter().all(|flaw| flaw.remedy == Remedy::ChangeType));
+        assert_eq!(
+            flaws.iter().filter_map(|flaw| flaw.description.split(' ').nth(1)).collect::<Vec<_>>(),
+            broken
+        );
         assert_eq!(
             lake.columns(),
             ["amount decimal(9, 1)", "in struct<day: date>", "prices map<string, decimal(9, 1)>"]
         );
     }
     assert_eq!(lake.rows(), [usual.clone(), json!({ "prices": { "tea": null }, "extra": odd }), usual]);
-}
-
-#[test]
-fn a_table_of_an_earlier_release_keeps_its_columns() {
-    let mut lake = Lake::of_json();
-    lake.append_json(&[json!({ "a": 1 })]);
-    Arc::make_mut(&mut lake.table).properties.remove("ottla.replaceable-columns").unwrap();
-    let description = "field a is split into the columns a (long) and a_2 (double)".to_owned();
-    assert_eq!(lake.append_json(&[json!({ "a": 0.5 })]), [Flaw { description, remedy: Remedy::Rewrite }]);
-    assert_eq!(lake.columns(), ["a long", "a_2 double"]);
 }
 
 #[test]

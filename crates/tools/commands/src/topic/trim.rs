@@ -1,7 +1,8 @@
 //! `ottla topic trim`
 
 use clap::Args;
-use client::admin::topic_by_id;
+use client::admin::{tables, topic_by_id};
+use model::ErrorCode;
 use serde_json::json;
 
 use crate::common::{Common, Session};
@@ -44,8 +45,25 @@ pub(super) async fn run(session: &Session, args: &TrimArgs) -> Result<Outcome, F
                 let item = json!({ "topic": topic, "partition": index, "start": start, "deleted": true });
                 outcome.done(&format!("{topic}-{index} starts at {start}"), item);
             }
+            Err(error)
+                if matches!(error.code(), Some(ErrorCode::PolicyViolation | ErrorCode::RequestTimedOut)) =>
+            {
+                outcome.fail(with_table_hint(session, topic, error.into()).await);
+            }
             Err(error) => outcome.fail(error),
         }
     }
     Ok(outcome)
+}
+
+/// Names the topic's table if it lacks records, because DeleteRecords has no message for that.
+async fn with_table_hint(session: &Session, topic: &str, failure: Failure) -> Failure {
+    let tables = tables::describe(&session.cluster, Some(topic)).await.map_or_default(|it| it.tables);
+    match tables.iter().find(|it| it.topic == topic && it.state != "disabled" && it.lag_records != Some(0)) {
+        Some(table) => failure.with_hint(format!(
+            "table {0} is {1}, and lacks records; run `ottla table flush {0}`, or `ottla table disable {0}` to give them up",
+            table.name, table.state
+        )),
+        None => failure,
+    }
 }
