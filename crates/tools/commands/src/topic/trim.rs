@@ -56,14 +56,13 @@ pub(super) async fn run(session: &Session, args: &TrimArgs) -> Result<Outcome, F
     Ok(outcome)
 }
 
-/// Names the topic's table if it lacks records, because DeleteRecords has no message for that.
+/// Adds a hint if the topic's table lacks records, because DeleteRecords has no message for that.
 async fn with_table_hint(session: &Session, topic: &str, failure: Failure) -> Failure {
     let tables = tables::describe(&session.cluster, Some(topic)).await.map_or_default(|it| it.tables);
-    match tables.iter().find(|it| it.topic == topic && it.state != "disabled" && it.lag_records != Some(0)) {
-        Some(table) => failure.with_hint(&format!(
-            "table {0} is {1}, and lacks records; run `ottla table flush {0}`, or `ottla table disable {0}` to give them up",
-            table.name, table.state
-        )),
-        None => failure,
+    if tables.iter().any(|it| it.topic == topic && it.state != "disabled" && it.lag_records != Some(0)) {
+        return failure.with_hint(
+            "the topic's table lacks records; run `ottla table flush`, or `ottla table disable` to give them up",
+        );
     }
+    failure
 }
