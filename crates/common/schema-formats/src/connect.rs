@@ -63,7 +63,7 @@ impl Logical {
             Self::Timestamp { is_local, .. } => Shape::Timestamp { is_local },
             Self::ZonedTimestamp => Shape::Timestamp { is_local: false },
             Self::Uuid => Shape::Uuid,
-            Self::VariableDecimal => Shape::String,
+            Self::VariableDecimal => Shape::ANY_DECIMAL,
         }
     }
 

@@ -83,7 +83,7 @@ impl ConnectType {
                 (&Shape::Timestamp { is_local }, Some(unit_ns)) => {
                     Self::Logical(Logical::Timestamp { unit_ns, is_local })
                 }
-                (Shape::String, _) => Self::Logical(Logical::VariableDecimal),
+                (Shape::Decimal { .. }, _) => Self::Logical(Logical::VariableDecimal),
                 _ => Self::Plain(Shape::Json),
             },
             Shape::List(items) => Self::Array(Self::of_shape(items).into()),
@@ -139,7 +139,7 @@ impl ConnectType {
             Self::Decimal { precision, scale } if precision >= scale.max(1) => {
                 Shape::Decimal { precision, scale }
             }
-            Self::Decimal { .. } => Shape::String,
+            Self::Decimal { .. } => Shape::ANY_DECIMAL,
             Self::Logical(logical) => logical.shape(),
             Self::Array(ref items) => Shape::List(items.shape().into()),
             Self::Map(ref values) => Shape::Map(Shape::String.into(), values.shape().into()),
@@ -204,14 +204,17 @@ impl ConnectType {
                 Scalar::Decimal(Decimal::new(bytes, *scale)?)
             }
             (Self::Decimal { scale, .. }, _) => Scalar::Decimal(Decimal::new(decode(json, bytes)?, *scale)?),
-            (Self::Logical(Logical::VariableDecimal), _) => {
-                let scale = json.get("scale")?.as_i64()?.try_into().ok()?;
-                Scalar::Decimal(Decimal::new(decode(json.get("value")?, bytes)?, scale)?)
-            }
+            (Self::Logical(Logical::VariableDecimal), _) => Scalar::Decimal(variable_decimal(json, bytes)?),
             (Self::Logical(logical), _) => logical.of_integer(json.as_i64()?)?,
             _ => return None,
         })
     }
+}
+
+/// Reads Debezium's decimal with a scale of its own. `bytes` receives its digits.
+pub fn variable_decimal<'a>(json: &Json, bytes: &'a mut Vec<u8>) -> Option<Decimal<'a>> {
+    let scale = json.get("scale")?.as_i64()?.try_into().ok()?;
+    Decimal::new(decode(json.get("value")?, bytes)?, scale)
 }
 
 fn walk_plain(json: &Json, visitor: &mut dyn Visitor) -> Flow {

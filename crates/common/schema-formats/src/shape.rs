@@ -47,6 +47,9 @@ pub struct Annotated {
 }
 
 impl Shape {
+    /// A decimal whose digits only its values show.
+    pub const ANY_DECIMAL: Self = Self::Decimal { precision: usize::MAX, scale: 0 };
+
     #[must_use]
     pub fn meaning(self, meant: Self, unit_ns: Option<i64>) -> Self {
         Self::Annotated(Box::new(Annotated { encoded: self, meant, unit_ns }))
