@@ -42,7 +42,7 @@ fn a_kafka_cluster_is_copied_with_its_offsets() {
     end(first);
     Tool::ottla(&target, &import).succeeds();
     for topic in TOPICS {
-        for more in [&[][..], &["--committed"]] {
+        for more in [["--uncommitted"], ["--committed"]].each_ref() {
             assert_eq!(records(&target, topic, more), records(&source, topic, more), "{topic} {more:?}");
         }
     }

@@ -31,7 +31,7 @@ fn ottla(brokers: &str, line: &str) -> Tool {
 
 /// Returns the sorted records of all of [`TOPICS`], as the Java consumer prints them.
 fn records(brokers: &str, isolation: &str) -> Vec<String> {
-    let only = if isolation == "read_committed" { " --committed" } else { "" };
+    let only = if isolation == "read_committed" { " --committed" } else { " --uncommitted" };
     let count = TOPICS.map(|topic| ottla(brokers, &format!("consume {topic} -f x{only}")).stdout().len());
     let count = count.iter().sum::<usize>().to_string();
     let consumer = Tool::kafka("kafka-console-consumer").args([

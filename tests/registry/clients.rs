@@ -62,13 +62,15 @@ fn filters_and_sql_agree_with_duckdb_in_every_format() {
     Tool::python("typed_queries.py").args(arguments).succeeds();
 }
 
+/// `SEED=7` chooses other records and statements, and `STATEMENTS=5000` generates more.
 #[test]
 #[ignore = "tier 2: needs python"]
-fn sql_on_plain_json_agrees_with_duckdb_or_warns() {
+fn sql_on_plain_json_agrees_with_duckdb_or_fails() {
     let (broker, _) = start(&[]);
     let seed = std::env::var("SEED").unwrap_or_else(|_| "0".to_owned());
+    let count = std::env::var("STATEMENTS").unwrap_or_else(|_| "300".to_owned());
     Tool::python("json_queries.py")
-        .args([binary().display().to_string(), broker.address().to_string(), seed])
+        .args([binary().display().to_string(), broker.address().to_string(), seed, count])
         .succeeds();
 }
 

@@ -75,7 +75,9 @@ fn tail_counts_records_and_not_offsets() {
     }
     let mut aborted = fixture.tool(&["produce", "txn", "--txn", "loader"]).spawn_with_input();
     std::io::Write::write_all(aborted.stdin.as_mut().unwrap(), "aborted\n".repeat(40).as_bytes()).unwrap();
-    wait::until("the records are written", || fixture.stdout_of(&["consume", "txn"]).lines().count() == 42);
+    wait::until("the records are written", || {
+        fixture.stdout_of(&["consume", "txn", "--uncommitted"]).lines().count() == 42
+    });
     // A new producer with the same id aborts the transaction.
     fixture.stdout_of(&["produce", "txn", "--txn", "loader", "--value", "3"]);
     drop(aborted.wait());

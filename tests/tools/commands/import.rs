@@ -64,7 +64,7 @@ fn read_committed_sees_the_same_records_on_source_and_target() {
     let done = import(&target, &source, &[]);
     assert_eq!(done.code, Some(0), "{done}");
     assert_eq!(target.stdout_of(&["consume", "t", "--committed"]), "1\n2\n");
-    for more in [&["--committed"][..], &[]] {
+    for more in [&["--committed"], &["--uncommitted"]] {
         assert_eq!(records(&target, "t", more), records(&source, "t", more));
     }
     target.tool(&["produce", "t", "--txn", "loader"]).stdin("3\n").succeeds();

@@ -33,7 +33,10 @@ fn a_query_is_answered_in_every_format() {
     assert_eq!(fixture.json(&["sql", "select _key, * from latest(orders-eu.v1)"]), (expected, Some(0)));
 
     let typo = fixture.tool(&["sql", "select count(*) from orders-eu.v1 where Status = 'open'"]).run();
-    assert!(typo.code == Some(0) && typo.stderr.contains("has the field \"Status\""), "{typo}");
+    assert!(
+        typo.code == Some(1) && typo.stdout.is_empty() && typo.stderr.contains("did you mean \"status\""),
+        "{typo}"
+    );
     for (args, code, exit) in [
         (&["select * from a join b"][..], "USAGE", 2),
         (&["select * from missing"], "UNKNOWN_TOPIC_OR_PARTITION", 1),
@@ -78,7 +81,7 @@ fn seeks_read_less_and_change_no_result() {
 }
 
 #[test]
-fn records_with_a_schema_have_columns_and_uncommitted_ones_can_be_skipped() {
+fn records_with_a_schema_have_columns_and_uncommitted_ones_do_not_count() {
     let fixture = Fixture::new(&["ottla.registry.listener=127.0.0.1:0"]);
     let schema = fixture.home.path().join("order.avsc");
     std::fs::write(&schema, r#"{"type": "record", "name": "O", "fields": [{"name": "n", "type": "int"}]}"#)
@@ -93,9 +96,51 @@ fn records_with_a_schema_have_columns_and_uncommitted_ones_can_be_skipped() {
     std::io::Write::write_all(load.stdin.as_mut().unwrap(), b"{\"n\": 40}\n").unwrap();
     let sum =
         |more: &[&str]| fixture.stdout_of(&[&["sql", "select sum(n) from t", "-o", "name"], more].concat());
-    tests::wait::until("the uncommitted record is written", || sum(&[]) == "43\n");
-    assert_eq!((&*sum(&["--committed"]), &*sum(&["--raw"])), ("3\n", "-\n"));
+    tests::wait::until("the uncommitted record is written", || sum(&["--uncommitted"]) == "43\n");
+    assert_eq!(
+        (&*sum(&["--committed"]), &*sum(&["--committed", "--raw", "--skip-unreadable"])),
+        ("3\n", "-\n")
+    );
+    let (envelope, code) = fixture.json(&["sql", "select sum(n) as n from t"]);
+    assert_eq!(
+        (&envelope["items"], &envelope["errors"][0]["code"], code),
+        (&json!([{ "n": 3 }]), &json!("OPEN_TRANSACTION"), Some(1))
+    );
+    let read = fixture.tool(&["consume", "t", "-q"]).run();
+    assert!(
+        read.code == Some(1) && read.stdout.lines().count() == 2 && read.stderr.contains("open transaction"),
+        "{read}"
+    );
+    // These are complete without the hidden records.
+    fixture.stdout_of(&["sql", "select n from t limit 1"]);
+    fixture.stdout_of(&["consume", "t", "-n", "1"]);
     tests::tool::end(load);
+}
+
+#[test]
+fn a_result_without_unreadable_records_is_incomplete_unless_they_are_skipped() {
+    let fixture = Fixture::new(&[]);
+    fixture.fill("t", "1", "a:{\"n\": 1}\nb:oops\n");
+    for command in [
+        &["sql", "select sum(n) from t"][..],
+        &["sql", "select n from t", "-o", "csv"],
+        &["consume", "t", "--filter", "value.n == 1"],
+        &["topic", "copy", "t", "copy", "--filter", "value.n == 1"],
+    ] {
+        let partial = fixture.tool(command).args(["-q"]).run();
+        assert!(
+            partial.code == Some(1) && partial.stderr.contains("left out 1 record, first t-0@1"),
+            "{partial}"
+        );
+        fixture.tool(command).args(["--skip-unreadable"]).succeeds();
+    }
+    let (envelope, _) = fixture.json(&["sql", "select sum(n) from t"]);
+    assert_eq!(
+        (&envelope["ok"], &envelope["errors"][0]["code"]),
+        (&json!(false), &json!("UNREADABLE_RECORDS"))
+    );
+    let typo = fixture.tool(&["consume", "t", "--filter", "value.N == 1", "--skip-unreadable"]).run();
+    assert!(typo.code == Some(1) && typo.stderr.contains("did you mean \"n\""), "{typo}");
 }
 
 #[test]
@@ -158,7 +203,10 @@ fn records_without_a_schema_id_are_decoded_with_a_format() {
     assert_eq!(sums.stdout, "_key,n\n-9,2\n10,5\nodd,8\n");
     assert!(sums.stderr.contains("counts-0@3") && sums.stderr.contains("3 bytes instead of 8"), "{sums}");
     assert_eq!(
-        fixture.tool(&["consume", "counts", "--filter", "key < 0"]).args(formats).stdout(),
+        fixture
+            .tool(&["consume", "counts", "--filter", "key < 0", "--skip-unreadable"])
+            .args(formats)
+            .stdout(),
         "{\"total\":2}\n"
     );
     let missing = fixture.tool(&["consume", "counts", "--value-format", "subject:other"]).run();

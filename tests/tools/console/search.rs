@@ -192,7 +192,6 @@ fn sql_gives_the_result_of_its_terminal_command() {
         json!([{ "text": "Refund" }, { "text": "3", "is_number": true }])
     );
     let plan = console.get(&format!("/topics/orders/search/plan?{}", encoded(&sql)));
-    assert!(plan["command"].to_string().contains("--committed"), "{plan}");
     let printed = run(&format!("{} -o csv", plan["command"].as_str().unwrap()).into());
     assert_eq!(printed, "status,n\nRefund,3\npaid,297\n");
     assert_eq!(export(&console, "orders", &[sql[0], ("format", "csv")]), (printed, true));

@@ -3,11 +3,14 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
+use values::Instant;
+use values::time::{MILLISECOND_NS, unix_unit_ns};
+
 use crate::Value;
 use crate::expr::{Comparison, Expr, Op, Part};
-use crate::time::MILLISECOND_NS;
-use crate::value::Number;
 
+/// A larger number that is compared with the timestamp does not count milliseconds.
+const MILLISECONDS_END: i64 = 10_000_000_000_000;
 const ALL: Range<i64> = i64::MIN..i64::MAX;
 
 /// Bounds are conservative: the condition must still be evaluated for each record within them.
@@ -88,27 +91,32 @@ impl Bounds {
 
     fn compared(a: &Expr, how: Comparison, b: &Expr) -> Self {
         let all = Self::default();
-        let (Expr::Part(part), Expr::Literal(literal @ (Value::Int(_) | Value::Time(..)))) = (a, b) else {
-            return all;
+        let (Expr::Part(part), Expr::Literal(literal)) = (a, b) else { return all };
+        let is_ms = |number: i64| {
+            number < MILLISECONDS_END && unix_unit_ns(number.into()).is_none_or(|unit| unit == MILLISECOND_NS)
         };
-        let Some(Number::Int(number)) = &literal.to_number() else { return all };
-        // A number that is compared with a time may count another unit than milliseconds.
-        if (*part == Part::Time) != literal.is_time()
-            && (literal.is_time() || Number::Int(*number).unix_unit_ns() != MILLISECOND_NS)
-        {
-            return all;
-        }
+        let number = match literal {
+            Value::Int(number) if *part != Part::Time || is_ms(*number) => *number,
+            _ if *part == Part::Time
+                && literal.is_time()
+                && let Ok(instant) = literal.instant()
+                && Instant::from_ms(instant.ms()) == instant =>
+            {
+                instant.ms()
+            }
+            _ => return all,
+        };
         let range = match (how, number.checked_add(1)) {
             (Comparison::NotEqual, _) | (_, None) => return all,
-            (Comparison::Equal, Some(next)) => *number..next,
-            (Comparison::Less, _) => ALL.start..*number,
+            (Comparison::Equal, Some(next)) => number..next,
+            (Comparison::Less, _) => ALL.start..number,
             (Comparison::LessOrEqual, Some(next)) => ALL.start..next,
             (Comparison::Greater, Some(next)) => next..ALL.end,
-            (Comparison::GreaterOrEqual, _) => *number..ALL.end,
+            (Comparison::GreaterOrEqual, _) => number..ALL.end,
         };
         match part {
             Part::Partition if how == Comparison::Equal => Self {
-                partitions: Some(i32::try_from(*number).into_iter().collect()),
+                partitions: Some(i32::try_from(number).into_iter().collect()),
                 partition_range: range,
                 ..all
             },

@@ -13,15 +13,17 @@ mod token;
 
 use std::sync::Arc;
 
-use crate::expr::{Budget, Expr, Input, Path, Paths, Root, WarningCounts};
+use crate::expr::{Budget, Expr, Input, Names, Omissions, Path, Paths, Root, fault};
 use crate::{Bounds, Decoded};
 
-/// A condition that means the same as in SQL's `where`. It counts what it cannot read or compare, together with its clones.
+/// A condition that means the same as in SQL's `where`. A record for which it cannot be evaluated does not match, so
+/// callers must report [`Self::omitted`] and [`Self::unknown_field`]. Those include the records of the filter's clones.
 #[derive(Clone, Debug)]
 pub struct Filter {
     condition: Expr,
     fields: Paths,
-    warning_counts: Arc<WarningCounts>,
+    names: Arc<Names>,
+    omissions: Arc<Omissions>,
 }
 
 impl Filter {
@@ -29,7 +31,7 @@ impl Filter {
     /// Fails with the position and cause of a syntax error.
     pub fn parse(text: &str) -> Result<Self, String> {
         let (condition, fields) = parser::parse(text)?;
-        Ok(Self { condition, warning_counts: Arc::new(WarningCounts::new(&fields)), fields })
+        Ok(Self { condition, names: Arc::new(Names::new(&fields)), omissions: Arc::default(), fields })
     }
 
     pub fn is_true<'a>(&self, record: impl Into<Decoded<'a>>) -> bool {
@@ -43,21 +45,30 @@ impl Filter {
     }
 
     fn evaluate(&self, decoded: Decoded<'_>, budget: Budget) -> Option<bool> {
-        let input = Input::of_record(decoded, &self.fields, budget);
-        let is_true = self.condition.is_true(&input);
-        (!input.budget.is_exhausted()).then(|| {
-            self.warning_counts.add(&input);
-            is_true
-        })
+        let input = Input::of_record(decoded, &self.fields, &self.names, budget);
+        let result = self.condition.condition(&input);
+        if input.budget.is_exhausted() {
+            return None;
+        }
+        self.names.add(&self.fields, &input);
+        if let Err(reason) = &result {
+            self.omissions.add(|| fault::position(decoded.record), reason);
+        }
+        Some(result == Ok(Some(true)))
     }
 
-    /// Returns warnings on the records so far that explain a surprising result, such as a field that none has.
-    pub fn warnings(&self) -> Vec<String> {
-        self.warning_counts.warnings(&self.fields, |path| {
-            let below_key = Path { root: Root::Key, steps: path.steps.clone() }.to_string();
-            let root = if path.root == Root::Key { "key" } else { "value" };
-            format!("{:?}: names are case-sensitive", below_key.replacen("_key", root, 1))
-        })
+    /// Describes the records so far for which the filter could not be evaluated, if there are any.
+    pub fn omitted(&self) -> Option<String> {
+        self.omissions.describe().map(|text| format!("the filter {text}"))
+    }
+
+    /// Returns an error if no record so far has had one of the filter's fields.
+    pub fn unknown_field(&self) -> Option<String> {
+        let (_, path, similar) = self.names.unknown(&self.fields).next()?;
+        let below_key = Path { root: Root::Key, steps: path.steps.clone() }.to_string();
+        let name = below_key.replacen("_key", if path.root == Root::Key { "key" } else { "value" }, 1);
+        let hint = similar.map_or_default(|similar| format!(": did you mean {similar:?}?"));
+        Some(format!("no record that was read has the field {name:?}{hint}"))
     }
 
     /// Returns the part of a topic in which records can match.

@@ -13,7 +13,6 @@ pub mod csv;
 mod execution;
 mod expr;
 mod filter;
-mod json;
 mod plan;
 pub mod regex_limits;
 mod scan;

@@ -6,14 +6,17 @@
 
 use std::cmp::Ordering;
 
-use crate::Value;
 use crate::expr::{Expr, Paths};
+use crate::{Bounds, Value};
 
 #[derive(Debug)]
 pub(crate) struct Plan {
     pub(crate) topic: String,
     pub(crate) is_latest: bool,
     pub(crate) fields: Paths,
+    /// The paths that no record may have, because the statement uses an alias of that name before the select list.
+    pub(crate) shadowed: Vec<usize>,
+    pub(crate) bounds: Bounds,
     /// The array for each of whose elements a record counts once.
     pub(crate) unnested: Option<Expr>,
     pub(crate) condition: Option<Expr>,
@@ -28,6 +31,7 @@ pub(crate) struct Plan {
     pub(crate) is_distinct: bool,
     /// Ends with keys that break ties, so that the result does not depend on the order in which partitions are read.
     pub(crate) order: Vec<SortKey>,
+    pub(crate) checks: Vec<Check>,
     pub(crate) offset: usize,
     pub(crate) limit: usize,
 }
@@ -38,19 +42,31 @@ pub(crate) struct Grouping {
     pub(crate) having: Option<Expr>,
     /// The row of a group.
     pub(crate) outputs: Vec<Expr>,
+    /// The checks of the aggregates' arguments and of the keys.
+    pub(crate) checks: Vec<Check>,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq)]
+/// A column whose values come from the records as they are, and are grouped or ordered.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Check {
+    pub(crate) index: usize,
+    pub(crate) is_ordered: bool,
+    /// Whether the column is a whole key, value or header, whose JSON and bytes count as text.
+    pub(crate) is_part: bool,
+}
+
+#[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Aggregate {
     pub(crate) kind: AggregateKind,
     pub(crate) is_distinct: bool,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq)]
+#[derive(Clone, Debug, PartialEq)]
 pub(crate) enum AggregateKind {
     Count,
     Sum,
     Avg,
+    Stddev,
     Min,
     Max,
     /// The value below which this share of the values lies. A continuous one is interpolated between two values.
@@ -58,13 +74,18 @@ pub(crate) enum AggregateKind {
         share: f64,
         is_continuous: bool,
     },
-    /// Has no result. It supplies the value of the [`Self::ArgMin`] or [`Self::ArgMax`] after it.
+    /// `string_agg`. The keys of its order are the arguments before it.
+    Join {
+        separator: String,
+        order: Vec<SortKey>,
+    },
+    /// Has no result. It supplies a value to the [`Self::ArgMin`], [`Self::ArgMax`] or [`Self::Join`] after it.
     Argument,
     ArgMin,
     ArgMax,
 }
 
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) struct SortKey {
     /// The index in the row.
     pub(crate) index: usize,
@@ -89,13 +110,17 @@ impl Plan {
     }
 
     pub(crate) fn compare_rows(&self, a: &[Value<'_>], b: &[Value<'_>]) -> Ordering {
-        let compare = |key: &SortKey| {
-            let (a, b) = (&a[key.index], &b[key.index]);
-            let is_reversed = if a.is_null() || b.is_null() { !key.nulls_first } else { key.is_descending };
-            if is_reversed { b.total_cmp(a) } else { a.total_cmp(b) }
-        };
-        self.order.iter().map(compare).find(|order| order.is_ne()).unwrap_or(Ordering::Equal)
+        compare_rows(&self.order, a, b)
     }
+}
+
+pub(crate) fn compare_rows(order: &[SortKey], a: &[Value<'_>], b: &[Value<'_>]) -> Ordering {
+    let compare = |key: &SortKey| {
+        let (a, b) = (&a[key.index], &b[key.index]);
+        let is_reversed = if a.is_null() || b.is_null() { !key.nulls_first } else { key.is_descending };
+        if is_reversed { b.total_cmp(a) } else { a.total_cmp(b) }
+    };
+    order.iter().map(compare).find(|order| order.is_ne()).unwrap_or(Ordering::Equal)
 }
 
 /// Returns the name, with a number appended if it is taken.
@@ -103,4 +128,8 @@ pub(crate) fn unique_name(name: &str, taken: &[String]) -> String {
     let mut names =
         std::iter::once(name.to_owned()).chain((2..).map(|number: u64| format!("{name}_{number}")));
     names.find(|name| !taken.contains(name)).unwrap_or_default()
+}
+
+pub(crate) fn ambiguous_alias(name: &str) -> String {
+    format!("{name} is both an alias and a field: rename the alias, or write _value.{name} for the field")
 }

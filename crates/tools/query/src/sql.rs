@@ -5,6 +5,7 @@
 //! ```
 
 mod from;
+mod hoist;
 mod lower;
 mod select;
 mod syntax;
@@ -72,8 +73,7 @@ impl Query {
 
     /// Returns the part of the topic that must be read.
     pub fn bounds(&self) -> Bounds {
-        // With `latest()`, a record at any offset, time or partition can supersede one that matches.
-        self.0.condition.as_ref().filter(|_| !self.0.is_latest).map_or_default(Bounds::of)
+        self.0.bounds.clone()
     }
 
     /// Starts an execution that keeps at most about `memory_bytes_max` of groups, keys and rows.

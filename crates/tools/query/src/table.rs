@@ -1,10 +1,11 @@
 //! Expands `*` into the fields of the records.
 
 use hashbrown::HashMap;
+use values::json;
 
 use crate::plan::{Plan, unique_name};
 use crate::value::from_json;
-use crate::{Row, Value, json};
+use crate::{Row, Value};
 
 /// Limit on the columns of `*`. Without it, records with ever new field names would need quadratic memory.
 const FIELDS_MAX: usize = 256;

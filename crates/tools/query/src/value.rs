@@ -1,6 +1,6 @@
 //! The values of expressions.
 
-pub(crate) mod decimal;
+mod convert;
 pub(crate) mod from_json;
 mod order;
 
@@ -8,13 +8,11 @@ use std::borrow::Cow;
 use std::fmt::Write as _;
 
 use base64::Engine as _;
-use model::{Millis, calendar};
+use values::time::MILLISECOND_NS;
+use values::{Date, Instant, Interval, Time, json};
 
-use crate::json;
-use crate::time::{MILLISECOND_NS, date_time_ns, parse_time, unix_unit_ns};
-pub(crate) use decimal::Fixed;
-
-const DAY_NS: i128 = 86_400_000 * MILLISECOND_NS;
+use crate::time::parse_time;
+pub(crate) use convert::{Number, number_in, time_in};
 
 /// A value, which may borrow from a record. The cells of a result are `Value<'static>`.
 #[derive(Clone, Debug, PartialEq)]
@@ -22,26 +20,21 @@ pub enum Value<'a> {
     Null,
     Bool(bool),
     Int(i64),
-    /// An expression never yields NaN.
     Float(f64),
     /// The digits of an exact number, without an exponent: a decimal, or an integer beyond `i64`.
     Decimal(Cow<'a, str>),
-    /// Days since the epoch.
-    Date(i32),
-    /// Nanoseconds since the epoch, and the nanoseconds in the unit in which a schema stores the time.
-    Time(i128, i64),
+    Date(Date),
+    /// An instant, and the nanoseconds in the unit in which a schema stores it.
+    Time(Instant, i64),
+    /// A time without a zone, held as if it were UTC.
+    Local(Instant),
+    /// Boxed, because it would make every value larger.
+    Interval(Box<Interval>),
     Text(Cow<'a, str>),
-    /// The valid JSON text of an array or an object.
+    /// The valid JSON text of an array or an object, or of a string or null that `json_extract` has found.
     Json(Cow<'a, str>),
     /// A binary field, or a key, value or header that is not UTF-8.
     Bytes(Cow<'a, [u8]>),
-}
-
-#[derive(Clone, Copy, Debug)]
-pub(crate) enum Number {
-    Int(i64),
-    Float(f64),
-    Decimal(Fixed),
 }
 
 impl Value<'_> {
@@ -52,8 +45,10 @@ impl Value<'_> {
             Self::Bool(value) => if *value { "true" } else { "false" }.into(),
             Self::Int(number) => number.to_string().into(),
             Self::Float(number) => format!("{number:?}").into(),
-            Self::Date(days) => rfc3339(i128::from(*days) * DAY_NS).replace("T00:00:00.000Z", "").into(),
-            Self::Time(ns, _) => rfc3339(*ns).into(),
+            Self::Date(date) => date.to_string().into(),
+            Self::Time(instant, _) => instant.to_string().into(),
+            Self::Local(instant) => instant.to_string().trim_end_matches('Z').to_owned().into(),
+            Self::Interval(interval) => interval.to_string().into(),
             Self::Text(text) | Self::Json(text) | Self::Decimal(text) => Cow::Borrowed(text),
             Self::Bytes(bytes) => hex(bytes).into(),
         })
@@ -66,7 +61,9 @@ impl Value<'_> {
             Self::Bool(value) => (*value).into(),
             Self::Int(number) => (*number).into(),
             Self::Float(number) => (*number).into(),
-            Self::Date(_) | Self::Time(..) | Self::Text(_) => self.to_text().into(),
+            Self::Date(_) | Self::Time(..) | Self::Local(_) | Self::Interval(_) | Self::Text(_) => {
+                self.to_text().into()
+            }
             // `serde_json` refuses some valid JSON, such as very deep nesting.
             Self::Json(text) | Self::Decimal(text) => {
                 serde_json::from_str(text).unwrap_or_else(|_| (**text).into())
@@ -99,18 +96,13 @@ impl Value<'_> {
         Value::Text(Cow::Owned(text.into()))
     }
 
-    pub(crate) fn time(ms: i64) -> Value<'static> {
-        Value::time_ns(i128::from(ms) * MILLISECOND_NS)
+    pub(crate) fn at_ms(ms: i64) -> Value<'static> {
+        Value::at(Instant::from_ms(ms))
     }
 
-    /// Returns a time that no schema stores, whose unit is the millisecond.
-    pub(crate) fn time_ns(ns: i128) -> Value<'static> {
-        Value::Time(ns, MILLISECOND_NS as i64)
-    }
-
-    /// Returns null for NaN.
-    pub(crate) fn float(number: f64) -> Value<'static> {
-        if number.is_nan() { Value::Null } else { Value::Float(number) }
+    /// Returns an instant that no schema stores, whose unit is the millisecond.
+    pub(crate) fn at(instant: Instant) -> Value<'static> {
+        Value::Time(instant, MILLISECOND_NS)
     }
 
     pub(crate) fn into_owned(self) -> Value<'static> {
@@ -120,8 +112,10 @@ impl Value<'_> {
             Self::Int(number) => Value::Int(number),
             Self::Float(number) => Value::Float(number),
             Self::Decimal(text) => Value::Decimal(text.into_owned().into()),
-            Self::Date(days) => Value::Date(days),
-            Self::Time(ns, unit_ns) => Value::Time(ns, unit_ns),
+            Self::Date(date) => Value::Date(date),
+            Self::Time(instant, unit_ns) => Value::Time(instant, unit_ns),
+            Self::Local(instant) => Value::Local(instant),
+            Self::Interval(interval) => Value::Interval(interval),
             Self::Text(text) => Value::Text(text.into_owned().into()),
             Self::Json(text) => Value::Json(text.into_owned().into()),
             Self::Bytes(bytes) => Value::Bytes(bytes.into_owned().into()),
@@ -146,146 +140,20 @@ impl Value<'_> {
             _ => &[],
         }
     }
-
-    /// Converts the value to a number. Text must be a number as a whole, and a time is milliseconds.
-    pub(crate) fn to_number(&self) -> Option<Number> {
-        match self {
-            Self::Bool(value) => Some(Number::Int(i64::from(*value))),
-            Self::Int(number) => Some(Number::Int(*number)),
-            Self::Float(number) => Some(Number::Float(*number)),
-            Self::Decimal(text) => {
-                Fixed::parse(text).map(Number::Decimal).or_else(|| text.parse().ok().map(Number::Float))
-            }
-            Self::Date(_) | Self::Time(..) => self.to_time_ns().map(Number::milliseconds),
-            Self::Text(text) => number_in(text)?.to_number(),
-            Self::Null | Self::Json(_) | Self::Bytes(_) => None,
-        }
-    }
-
-    /// Converts a time, ISO 8601 text, or a [Unix time](unix_unit_ns), to nanoseconds since the epoch.
-    pub(crate) fn to_time_ns(&self) -> Option<i128> {
-        match self {
-            Self::Time(ns, _) => Some(*ns),
-            Self::Date(days) => Some(i128::from(*days) * DAY_NS),
-            Self::Text(text) if let Some(ns) = date_time_ns(text) => Some(ns),
-            _ => self.to_number().map(Number::to_unix_ns),
-        }
-    }
-
-    /// Like [`Self::to_time_ns`], rounded down to milliseconds.
-    pub(crate) fn to_time(&self) -> Option<i64> {
-        self.to_time_ns()?.div_euclid(MILLISECOND_NS).try_into().ok()
-    }
-
-    /// Returns the value as a condition of SQL, in which null is unknown.
-    pub(crate) fn to_bool(&self) -> Option<bool> {
-        match self {
-            Self::Null => None,
-            Self::Bool(value) => Some(*value),
-            _ => Some(self.to_number().is_some_and(|number| number.to_f64() != 0.0)),
-        }
-    }
 }
 
-impl From<Option<bool>> for Value<'_> {
-    fn from(value: Option<bool>) -> Self {
-        value.map_or(Self::Null, Self::Bool)
-    }
-}
-
-impl From<Number> for Value<'_> {
-    fn from(number: Number) -> Self {
-        match number {
-            Number::Int(number) => Self::Int(number),
-            Number::Float(number) => Value::float(number),
-            Number::Decimal(number) => Self::Decimal(number.to_string().into()),
-        }
-    }
-}
-
-impl Number {
-    pub(crate) fn milliseconds(ns: i128) -> Self {
-        match i64::try_from(ns / MILLISECOND_NS) {
-            Ok(ms) if ns % MILLISECOND_NS == 0 => Self::Int(ms),
-            _ => Self::Decimal(Fixed::new(ns, 6)),
-        }
-    }
-
-    /// Returns the nanoseconds in the unit that the number has as a Unix time.
-    pub(crate) fn unix_unit_ns(self) -> i128 {
-        unix_unit_ns(self.to_i64().unsigned_abs()).into()
-    }
-
-    /// Converts a Unix time in any unit to nanoseconds.
-    pub(crate) fn to_unix_ns(self) -> i128 {
-        self.to_ns() * self.unix_unit_ns() / MILLISECOND_NS
-    }
-
-    /// Converts milliseconds to nanoseconds.
-    pub(crate) fn to_ns(self) -> i128 {
-        let fraction = match self {
-            Self::Int(_) => 0.0,
-            Self::Float(number) => number.fract(),
-            Self::Decimal(number) => {
-                number.aligned(Fixed::new(1, 0), i128::checked_rem).map_or(0.0, Fixed::to_f64)
-            }
-        };
-        i128::from(self.to_i64()) * MILLISECOND_NS + (fraction * 1e6).round() as i128
-    }
-
-    pub(crate) fn to_fixed(self) -> Option<Fixed> {
-        match self {
-            Self::Int(number) => Some(Fixed::new(number.into(), 0)),
-            Self::Float(number) => Fixed::of_float(number),
-            Self::Decimal(number) => Some(number),
-        }
-    }
-
-    pub(crate) fn to_f64(self) -> f64 {
-        match self {
-            Self::Int(number) => number as f64,
-            Self::Float(number) => number,
-            Self::Decimal(number) => number.to_f64(),
-        }
-    }
-
-    /// Rounds toward zero, and saturates.
-    pub(crate) fn to_i64(self) -> i64 {
-        match self {
-            Self::Int(number) => number,
-            Self::Float(number) => number as i64,
-            Self::Decimal(number) => number.to_i64(),
-        }
-    }
-}
-
-/// Returns the number that the whole text spells.
-pub(crate) fn number_in(text: &str) -> Option<Value<'_>> {
-    let text = text.trim();
-    // Rust also parses words such as `inf` and `NaN`.
-    (!text.ends_with(char::is_alphabetic)).then(|| from_json::number(text)).filter(Value::is_number)
-}
-
-/// Like [`parse_time`], but keeps fractions of a millisecond.
+/// Like [`parse_time`], but keeps the kind of time, and fractions of a millisecond.
 pub(crate) fn time_literal(text: &str, now_ms: i64) -> Result<Value<'static>, String> {
-    date_time_ns(text.trim())
-        .map_or_else(|| parse_time(text, now_ms).map(Value::time), |ns| Ok(Value::time_ns(ns)))
+    match Time::parse(text) {
+        Ok(Time::Date(date)) => Ok(Value::Date(date)),
+        Ok(Time::Local(instant)) => Ok(Value::Local(instant)),
+        _ => Instant::parse(text).map(Value::at).or_else(|_| parse_time(text, now_ms).map(Value::at_ms)),
+    }
 }
 
 /// Returns the time that text such as `5m ago` stands for in an order comparison, whatever the other side is.
 pub(crate) fn relative_time(text: &str, now_ms: i64) -> Option<Value<'static>> {
     text.ends_with(" ago").then(|| time_literal(text, now_ms).ok())?
-}
-
-/// Formats a time with three, six or nine digits after the point.
-fn rfc3339(ns: i128) -> String {
-    let ms = ns.div_euclid(MILLISECOND_NS).clamp(i64::MIN.into(), i64::MAX.into()) as i64;
-    let text = calendar::to_rfc3339(Millis(ms));
-    match ns.rem_euclid(MILLISECOND_NS) {
-        0 => text,
-        rest if rest % 1000 == 0 => text.replace('Z', &format!("{:03}Z", rest / 1000)),
-        rest => text.replace('Z', &format!("{rest:06}Z")),
-    }
 }
 
 pub(crate) fn hex(bytes: &[u8]) -> String {

@@ -17,7 +17,8 @@ use clap::Args;
 use client::admin::offsets::OffsetSpec;
 
 use super::common::{Common, Session};
-use super::decoding::{SchemaArgs, Schemas};
+use super::decoding::{SchemaArgs, Schemas, unknown_field, unreadable};
+use super::transactions::IsolationArgs;
 use super::ui::{Failure, Outcome, Output};
 use super::words::Position;
 use format::Format;
@@ -86,9 +87,11 @@ pub struct ConsumeArgs {
     /// The format string for each record
     #[arg(short, long, value_name = "FORMAT", value_parser = Format::parse)]
     format: Option<Format>,
-    /// Skip records of aborted and open transactions
-    #[arg(long)]
-    committed: bool,
+    /// Succeed without the records for which the filter cannot be evaluated
+    #[arg(long, requires = "filter")]
+    skip_unreadable: bool,
+    #[command(flatten)]
+    isolation: IsolationArgs,
     #[command(flatten)]
     queue: QueueArgs,
     #[command(flatten)]
@@ -163,6 +166,7 @@ async fn consume(session: &Session, args: &ConsumeArgs) -> Result<Outcome, Failu
         schemas: Schemas::new(session, &args.schemas).await?,
         filter: args.filter.as_ref(),
         stdout: Stdout::new()?,
+        reports_omission: args.follow && !args.skip_unreadable,
         left: args.count.unwrap_or(u64::MAX),
     };
     let mut stop = Stop::new();
@@ -172,27 +176,40 @@ async fn consume(session: &Session, args: &ConsumeArgs) -> Result<Outcome, Failu
         () = stop.requested() => return Ok(Outcome::written()),
     };
     let printed = Box::pin(print_records(&mut source, &mut printer, &mut stop)).await;
-    args.filter.iter().for_each(|filter| printer.schemas.warn_of(filter));
+    // A read that has stopped early lacks nothing that is hidden, and may not have met every field.
+    let is_at_end = printed == Ok(true);
+    let filter = args.filter.as_ref();
+    let gaps = [
+        filter.filter(|_| is_at_end).and_then(unknown_field),
+        filter.filter(|_| !args.skip_unreadable).and_then(Filter::omitted).map(unreadable),
+        args.isolation.judge(source.hidden.take().filter(|_| is_at_end), args.common.quiet),
+    ];
     let failures = tokio::select! {
         biased;
         failures = Box::pin(source.close()) => failures,
         () = stop.forced() => vec![interrupted()],
     };
-    Ok(printed.err().into_iter().chain(failures).fold(Outcome::written(), Outcome::failed))
+    Ok(printed
+        .err()
+        .into_iter()
+        .chain(gaps.into_iter().flatten())
+        .chain(failures)
+        .fold(Outcome::written(), Outcome::failed))
 }
 
+/// Returns whether the source has ended.
 async fn print_records(
     source: &mut Source,
     printer: &mut Printer<'_>,
     stop: &mut Stop,
-) -> Result<(), Failure> {
+) -> Result<bool, Failure> {
     while printer.left > 0 {
         let records = tokio::select! {
             biased;
-            () = stop.requested() => None,
+            () = stop.requested() => break,
             records = source.next(printer.left) => records?,
         };
-        let Some(records) = records else { break };
+        let Some(records) = records else { return Ok(true) };
         if records.is_empty() {
             continue;
         }
@@ -209,7 +226,7 @@ async fn print_records(
             () = stop.forced() => return Err(interrupted()),
         }
     }
-    Ok(())
+    Ok(false)
 }
 
 fn interrupted() -> Failure {

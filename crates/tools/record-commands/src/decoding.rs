@@ -250,16 +250,22 @@ impl Schemas {
         self.warn(&warning);
     }
 
-    /// Prints what a filter could not read or compare.
-    pub fn warn_of(&self, filter: &Filter) {
-        filter.warnings().iter().for_each(|warning| self.warn(&format!("warning: {warning}")));
-    }
-
     fn warn(&self, what: &str) {
         if !self.is_quiet {
             print_stderr(&escape(what));
         }
     }
+}
+
+/// Returns the failure of a result that lacks the records which `omitted` describes.
+pub fn unreadable(omitted: String) -> Failure {
+    Failure::new("UNREADABLE_RECORDS", omitted)
+        .with_hint("--skip-unreadable accepts a result without such records")
+}
+
+/// Returns the failure of a filter with a field that no record has had.
+pub fn unknown_field(filter: &Filter) -> Option<Failure> {
+    filter.unknown_field().map(|message| Failure::new("UNKNOWN_FIELD", message))
 }
 
 fn seems_encoded(record: &Record, part: Part) -> bool {

@@ -8,5 +8,6 @@ pub mod decoding;
 pub mod load;
 pub mod produce;
 pub mod sql;
+mod transactions;
 
 use command_support::{common, interrupt, registry, ui, unavailable, words};

@@ -18,6 +18,7 @@ use super::consume::stdout::Stop;
 use super::ui::{Failure, Outcome};
 use super::words::parse_size;
 use crate::decoding::{SchemaArgs, Schemas};
+use crate::transactions::IsolationArgs;
 use run::{Options, Run};
 
 /// More than the longest statement, so that the parser reports the limit.
@@ -35,7 +36,9 @@ Clauses: select [distinct], from TOPIC or latest(TOPIC), where, group by, having
 Columns: the fields of a JSON value or of a value with a schema, such as customer.city and items[0].id, and
   _key, _value, _headers.NAME, _partition, _offset and _time. Strings take single quotes.
 
-Aggregates: count, sum, avg, min, max, median, quantile_cont, arg_max. Arrays: unnest, list_filter, any.
+Expressions mean what they do in DuckDB, except that positions count from 0, like ignores case, and null sorts first.
+
+Aggregates: count, sum, avg, min, max, median, stddev, arg_max, string_agg. Arrays: unnest, list_filter, any.
   Times: now(), interval '1 hour', date_trunc, time_bucket, extract, at time zone.
   Conditions on _partition, _offset and the earliest _time limit what is read."#;
 
@@ -48,9 +51,11 @@ pub struct SqlArgs {
     /// Keep reading new records: print rows as they match, or refresh a result that is grouped or sorted
     #[arg(short = 'F', long, conflicts_with = "watch")]
     follow: bool,
-    /// Skip records of aborted and open transactions
+    #[command(flatten)]
+    isolation: IsolationArgs,
+    /// Succeed without the records whose fields cannot be read, and with latest() those without a key
     #[arg(long)]
-    committed: bool,
+    skip_unreadable: bool,
     /// Memory limit for groups, distinct values, latest() and sorted rows
     #[arg(long, value_name = "SIZE", default_value = "512MiB", value_parser = parse_size)]
     max_memory: u64,
@@ -76,15 +81,20 @@ pub fn run(args: &SqlArgs) -> ExitCode {
             }
         }
     }
-    let text = text.trim_start_matches('\u{feff}');
-    args.common.clone().run("sql", async |session| Box::pin(sql(session, args, text)).await)
+    args.common.clone().run("sql", async |session| Box::pin(sql(session, args, &text)).await)
 }
 
 async fn sql(session: &Session, args: &SqlArgs, text: &str) -> Result<Outcome, Failure> {
     let query = Query::parse(text, now_ms()).map_err(Failure::usage)?;
     let mut schemas = Schemas::new(session, &args.schemas).await?;
-    let scanning =
-        ScanOptions { bounds: query.bounds(), follow: args.follow, committed_only: args.committed };
+    let bounds = query.bounds();
+    let topic = session.cluster.topic(query.topic()).await?;
+    let indexes = topic.partitions.iter().map(|partition| partition.index);
+    let partitions = indexes
+        .filter(|index| !args.follow && bounds.has_partition(*index))
+        .map(|index| (query.topic(), index));
+    let hidden = Box::pin(args.isolation.hidden(&session.cluster, partitions, bounds.offsets.end)).await;
+    let scanning = ScanOptions { bounds, follow: args.follow, committed_only: !args.isolation.uncommitted };
     let mut scan = Scan::open(Arc::clone(&session.cluster), query.topic(), scanning).await?;
     let options = Options {
         output: args.common.output,
@@ -92,6 +102,7 @@ async fn sql(session: &Session, args: &SqlArgs, text: &str) -> Result<Outcome, F
         follows: args.follow,
         is_quiet: args.common.quiet,
         has_stats: args.stats,
+        skips_unreadable: args.skip_unreadable,
     };
     let mut run = Run::new(query, options)?;
     // Without `--follow`, a signal ends the process: a partial result must not look like a complete one.
@@ -104,7 +115,8 @@ async fn sql(session: &Session, args: &SqlArgs, text: &str) -> Result<Outcome, F
     };
     let read = tokio::select! {
         read = run.read(&mut scan, &mut schemas) => read,
-        () = stopped => return Ok(Outcome::written()),
+        () = stopped => return Ok(run.stopped()),
     };
-    run.finish(&scan, read).await
+    let hidden = args.isolation.judge(hidden.filter(|_| !run.is_done()), args.common.quiet);
+    run.finish(&scan, read, hidden).await
 }

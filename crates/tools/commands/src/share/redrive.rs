@@ -25,7 +25,11 @@ pub(super) async fn run(session: &Session, args: &RedriveArgs) -> Result<Outcome
     let (group, filter) = (&args.group, args.filter.as_ref());
     let redrive = Redrive::open(Arc::clone(&session.cluster), group).await?;
     let mut summary = redrive.preview(filter).await?;
-    for warning in summary.warnings().into_iter().chain(filter.iter().flat_map(|filter| filter.warnings())) {
+    if let Some(message) = filter.and_then(Filter::unknown_field) {
+        return Err(Failure::new("UNKNOWN_FIELD", message));
+    }
+    // A letter that the filter cannot read is not lost: it is left for a later run.
+    for warning in summary.warnings().into_iter().chain(filter.and_then(Filter::omitted)) {
         print_stderr(&format!("warning: {}", escape(&warning)));
     }
     let mut outcome = Outcome::default();

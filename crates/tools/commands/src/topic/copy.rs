@@ -16,7 +16,7 @@ use model::{Compression, ErrorCode};
 use serde_json::{Value, json};
 
 use crate::common::{Common, Session};
-use crate::decoding::{SchemaArgs, Schemas};
+use crate::decoding::{SchemaArgs, Schemas, unknown_field, unreadable};
 use crate::interrupt::Interrupts;
 use crate::load;
 use crate::ui::{Column, Failure, Outcome, Output, Progress, col};
@@ -43,6 +43,9 @@ pub(crate) struct CopyArgs {
     /// Only records that match this expression: see ottla consume --help
     #[arg(long, value_name = "EXPRESSION", value_parser = Filter::parse)]
     filter: Option<Filter>,
+    /// Succeed without the records for which the filter cannot be evaluated
+    #[arg(long, requires = "filter")]
+    skip_unreadable: bool,
     /// Copy only these source offsets, which a failed or interrupted copy has listed
     #[arg(long, value_name = "PARTITION:START-END,…", value_parser = Rest::parse)]
     resume: Option<Rest>,
@@ -113,7 +116,10 @@ pub(super) async fn run(session: &Session, args: &CopyArgs) -> Result<Outcome, F
     let unread = failures(&reader.unavailable().collect::<Vec<_>>());
     let is_cut_short = stopped.is_some() && !tally.rest.to_string().is_empty();
     if !is_cut_short && tally.failure.is_none() && unread.is_empty() {
-        return Ok(report(session, &reader, &line, item));
+        let filter = args.filter.as_ref();
+        let omission = filter.filter(|_| !args.skip_unreadable).and_then(Filter::omitted).map(unreadable);
+        let gaps = filter.and_then(unknown_field).into_iter().chain(omission);
+        return Ok(gaps.fold(report(session, &reader, &line, item), Outcome::failed));
     }
     Ok(unread.into_iter().fold(report_stop(session, tally, stopped, &line, item), Outcome::failed))
 }
@@ -285,7 +291,6 @@ async fn copy(
         progress.show(read, total.unsigned_abs(), bytes);
     }
     progress.clear();
-    selection.iter().for_each(|(filter, schemas)| schemas.warn_of(filter));
     Ok(())
 }
 

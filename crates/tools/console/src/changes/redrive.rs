@@ -43,7 +43,8 @@ pub(super) async fn preview(user: &User, group: &str, form: Form) -> Result<Page
     let reasons: String = summary.warnings().iter().flat_map(|warning| [" ", warning]).collect();
     preview.block(summary.sent.is_empty().then(|| format!("No dead letter is left to send back.{reasons}")));
     preview.warnings = summary.warnings();
-    preview.warnings.extend(filter.iter().flat_map(Filter::warnings));
+    preview.warnings.extend(filter.as_ref().and_then(Filter::omitted));
+    preview.block(filter.as_ref().and_then(Filter::unknown_field));
     let readers = other_readers(&user.cluster, group, &summary).await?;
     if !readers.is_empty() {
         preview.warnings.push(format!("These groups would get the jobs again: {}.", readers.join(", ")));

@@ -54,7 +54,12 @@ async fn read(user: &User, topic: &Arc<str>, query: &Parameters) -> Result<Page,
     };
     let (decoder, allowance) = (&TopicDecoder::new(&user.cluster, topic), &user.allowance());
     let source = Source { cluster: &user.cluster, topic, topic_id: topology.id(topic), decoder, allowance };
-    let found = PageReader::new(source, &filter, direction, limit).run(ranges, missing).await;
+    let mut found = PageReader::new(source, &filter, direction, limit).run(ranges, missing).await;
+    if found.rows.is_empty() && found.rest.is_empty() && at.is_none() {
+        filter.finish(&mut found.missing)?;
+    } else {
+        filter.add_omitted(&mut found.missing);
+    }
     let mut body = json!({
         "topic": &**topic,
         "partitions": partitions,
@@ -63,7 +68,6 @@ async fn read(user: &User, topic: &Arc<str>, query: &Parameters) -> Result<Page,
         "looked_at": found.looked_at,
         "is_tired": found.is_over_budget,
         "more": written(&found.rest),
-        "warnings": filter.warnings(),
     });
     body["messages"] = found.rows.into();
     Ok(Page::new(body, scope.command(consume, topic), found.missing))

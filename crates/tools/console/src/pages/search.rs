@@ -49,7 +49,7 @@ pub(crate) async fn plan(user: &User, topic: &str, query: &Parameters) -> Result
             body["newest_first"] = (scope.direction() == Direction::Backward).into();
             scope.command(filter.command(user.ottla_command("consume").with("-o wide")), topic)
         }
-        Ok(Search::Sql(_, text)) => user.ottla_command("sql").with("--committed").argument(&text).into(),
+        Ok(Search::Sql(_, text)) => user.ottla_command("sql").argument(&text).into(),
         Err(failure) => {
             body["problem"] = failure.to_string().into();
             String::new()

@@ -132,9 +132,20 @@ impl Filter {
             })
     }
 
-    /// Returns what the expression could not read or compare so far.
-    pub(crate) fn warnings(&self) -> Vec<String> {
-        self.expression.as_ref().map_or_default(|(filter, _)| filter.warnings())
+    /// Adds the records for which the expression could not be evaluated to `missing`.
+    pub(crate) fn add_omitted(&self, missing: &mut Missing) {
+        if let Some(omitted) = self.expression.as_ref().and_then(|(filter, _)| filter.omitted()) {
+            missing.add("unreadable records", omitted);
+        }
+    }
+
+    /// Is called after the last record of a search. Fails if the expression has a field that no record has had.
+    pub(crate) fn finish(&self, missing: &mut Missing) -> Result<(), Failure> {
+        self.add_omitted(missing);
+        self.expression
+            .as_ref()
+            .and_then(|(filter, _)| filter.unknown_field())
+            .map_or(Ok(()), |text| Err(Failure::bad(text)))
     }
 
     /// Returns the part of the topic in which records can match.
@@ -159,8 +170,8 @@ impl Filter {
             self.value.as_ref().map(|pattern| matches("raw.value", pattern)),
             self.header.as_ref().map(header),
             self.field.as_ref().map(|field| matches(&field.filter_path(), &field.pattern)),
-            self.since.map(|since| format!("timestamp >= {since}")),
-            self.until.map(|until| format!("timestamp <= {until}")),
+            self.since.map(|since| format!("timestamp >= \"@{since}\"")),
+            self.until.map(|until| format!("timestamp <= \"@{until}\"")),
         ];
         match &*conditions.into_iter().flatten().collect::<Vec<String>>() {
             [] => consume,

@@ -103,7 +103,7 @@ impl Scope {
             Start::Time(time) => consume.with(&format!("--from @{time}")),
         };
         let partition = self.partition.map_or_default(|index| format!(":{index}"));
-        command.with("--committed").argument(&format!("{topic}{partition}")).into()
+        command.argument(&format!("{topic}{partition}")).into()
     }
 }
 

@@ -2,11 +2,16 @@
 
 use std::cmp::Ordering;
 
+use values::{Decimal, Instant, Interval, Rounding};
+
+use super::census::Census;
 use super::keys::Keys;
 use super::memory::{ExecutionError, Memory, Purpose, size_of_values};
+use super::sum::{Spread, Sum};
 use crate::Value;
-use crate::plan::{AggregateKind, Grouping};
-use crate::value::{Fixed, Number};
+use crate::expr::calendar::like;
+use crate::plan::{AggregateKind, Grouping, compare_rows};
+use crate::value::time_in;
 
 #[derive(Debug, Default)]
 pub(super) struct Groups {
@@ -15,30 +20,19 @@ pub(super) struct Groups {
     states: Vec<State>,
     /// For aggregates with `distinct`: the index of the state, and a value that it has counted.
     distinct: Keys,
+    pub(super) census: Census,
 }
 
 #[derive(Debug)]
 enum State {
     Count(i64),
     Sum(Sum),
+    Spread(Spread),
     Extreme(Value<'static>),
     /// The extreme value, and the argument of its record.
     ArgExtreme(Box<[Value<'static>; 2]>),
-    /// All numbers and times, for a quantile.
+    /// All values for a quantile. For `string_agg`, each text follows its sort keys.
     Values(Vec<Value<'static>>),
-}
-
-#[derive(Debug, Default)]
-struct Sum {
-    count: u64,
-    /// Wide, so that an overflow does not depend on the order of the records.
-    integers: i128,
-    /// `None` if there are no decimals. Those that do not fit are added to `floats`.
-    decimals: Option<Fixed>,
-    floats: f64,
-    /// The rounding errors of `floats` (Neumaier's summation).
-    error: f64,
-    has_floats: bool,
 }
 
 impl Groups {
@@ -49,10 +43,11 @@ impl Groups {
         values: &[Value<'_>],
         memory: &mut Memory,
     ) -> Result<(), ExecutionError> {
+        self.census.add(&grouping.checks, values);
         let (arguments, key) = values.split_at(grouping.aggregates.len());
         let (group, is_new) = self.keys.insert(key, memory, Purpose::Groups)?;
         if is_new {
-            self.states.extend(grouping.aggregates.iter().map(|aggregate| State::new(aggregate.kind)));
+            self.states.extend(grouping.aggregates.iter().map(|aggregate| State::new(&aggregate.kind)));
             memory.take(arguments.len() * size_of::<State>(), Purpose::Groups)?;
         }
         for (at, (aggregate, value)) in grouping.aggregates.iter().zip(arguments).enumerate() {
@@ -61,7 +56,7 @@ impl Groups {
             if !value.is_null()
                 && (!aggregate.is_distinct || self.distinct.insert(&tagged(), memory, Purpose::Distinct)?.1)
             {
-                self.states[index].add(aggregate.kind, value, &arguments[..at], memory)?;
+                self.states[index].add(&aggregate.kind, value, &arguments[..at], memory)?;
             }
         }
         Ok(())
@@ -79,7 +74,7 @@ impl Groups {
         (0..count).map(move |group| {
             let results = aggregates.iter().enumerate().map(|(at, aggregate)| {
                 match self.states.get(group * aggregates.len() + at) {
-                    Some(state) => state.result(aggregate.kind),
+                    Some(state) => state.result(&aggregate.kind).map_err(ExecutionError::Value),
                     None if aggregate.kind == AggregateKind::Count => Ok(Value::Int(0)),
                     None => Ok(Value::Null),
                 }
@@ -90,13 +85,14 @@ impl Groups {
 }
 
 impl State {
-    fn new(kind: AggregateKind) -> Self {
+    fn new(kind: &AggregateKind) -> Self {
         match kind {
             AggregateKind::Count | AggregateKind::Argument => Self::Count(0),
             AggregateKind::ArgMin | AggregateKind::ArgMax => {
                 Self::ArgExtreme(Box::new([Value::Null, Value::Null]))
             }
-            AggregateKind::Quantile { .. } => Self::Values(Vec::new()),
+            AggregateKind::Quantile { .. } | AggregateKind::Join { .. } => Self::Values(Vec::new()),
+            AggregateKind::Stddev => Self::Spread(Spread::default()),
             AggregateKind::Sum | AggregateKind::Avg => Self::Sum(Sum::default()),
             AggregateKind::Min | AggregateKind::Max => Self::Extreme(Value::Null),
         }
@@ -105,29 +101,39 @@ impl State {
     /// `before` has the arguments of the earlier aggregates.
     fn add(
         &mut self,
-        kind: AggregateKind,
+        kind: &AggregateKind,
         value: &Value<'_>,
         before: &[Value<'_>],
         memory: &mut Memory,
     ) -> Result<(), ExecutionError> {
         match self {
             Self::Count(count) => *count += 1,
-            Self::Sum(sum) => value.to_number().into_iter().for_each(|number| sum.add(number)),
+            Self::Sum(sum) => sum.add(value).map_err(ExecutionError::Value)?,
+            Self::Spread(spread) => spread.add(value.float().map_err(ExecutionError::Value)?),
             Self::Values(values) => {
-                let kept = if value.is_time() {
-                    Some(value.borrowed().into_owned())
-                } else {
-                    value.to_number().map(Value::from)
-                };
+                let start = values.len();
+                match kind {
+                    AggregateKind::Join { order, .. } => {
+                        values.extend(
+                            before[before.len() - order.len()..]
+                                .iter()
+                                .map(|key| key.borrowed().into_owned()),
+                        );
+                        values.push(value.borrowed().into_owned());
+                    }
+                    AggregateKind::Quantile { is_continuous: true, .. } => {
+                        values.push(measurable(value).map_err(ExecutionError::Value)?);
+                    }
+                    _ => values.push(value.borrowed().into_owned()),
+                }
                 // Doubled, for the spare room of the vector.
-                memory.take(2 * size_of_values(kept.as_slice()), Purpose::Quantiles)?;
-                values.extend(kept);
+                memory.take(2 * size_of_values(&values[start..]), Purpose::Quantiles)?;
             }
             Self::ArgExtreme(best) => {
                 let Some(argument) = before.last().filter(|argument| !argument.is_null()) else {
                     return Ok(());
                 };
-                let better = if kind == AggregateKind::ArgMin { Ordering::Less } else { Ordering::Greater };
+                let better = if *kind == AggregateKind::ArgMin { Ordering::Less } else { Ordering::Greater };
                 // The argument breaks ties, so that the result does not depend on the order of the records.
                 if best[0].is_null()
                     || value.total_cmp(&best[0]).then_with(|| argument.total_cmp(&best[1])) == better
@@ -138,7 +144,7 @@ impl State {
                 }
             }
             Self::Extreme(best) => {
-                let better = if kind == AggregateKind::Min { Ordering::Less } else { Ordering::Greater };
+                let better = if *kind == AggregateKind::Min { Ordering::Less } else { Ordering::Greater };
                 if best.is_null() || value.total_cmp(best) == better {
                     memory.release(size_of_values(std::slice::from_ref(best)));
                     memory.take(size_of_values(std::slice::from_ref(value)), Purpose::Groups)?;
@@ -149,73 +155,93 @@ impl State {
         Ok(())
     }
 
-    fn result(&self, kind: AggregateKind) -> Result<Value<'_>, ExecutionError> {
-        Ok(match self {
-            Self::Count(count) => Value::Int(*count),
-            Self::Extreme(best) => best.borrowed(),
-            Self::ArgExtreme(best) => best[1].borrowed(),
-            Self::Values(values) => quantile(values, kind).unwrap_or(Value::Null),
-            Self::Sum(sum) if sum.count == 0 => Value::Null,
-            Self::Sum(sum) if kind == AggregateKind::Avg => Value::float(sum.total() / sum.count as f64),
-            Self::Sum(sum) if sum.has_floats => Value::float(sum.total()),
-            Self::Sum(sum @ Sum { decimals: Some(decimals), .. }) => {
-                let exact = decimals.aligned(Fixed::new(sum.integers, 0), i128::checked_add);
-                exact.map_or_else(|| Number::Float(sum.total()), Number::Decimal).into()
+    fn result(&self, kind: &AggregateKind) -> Result<Value<'_>, String> {
+        Ok(match (self, kind) {
+            (Self::Count(count), _) => Value::Int(*count),
+            (Self::Extreme(best), _) => best.borrowed(),
+            (Self::ArgExtreme(best), _) => best[1].borrowed(),
+            (Self::Sum(sum), AggregateKind::Avg) => sum.average()?,
+            (Self::Sum(sum), _) => sum.total()?,
+            (Self::Spread(spread), _) => spread.deviation(),
+            (Self::Values(values), AggregateKind::Join { separator, order }) if !values.is_empty() => {
+                let mut rows: Vec<_> = values.chunks(order.len() + 1).collect();
+                rows.sort_by(|a, b| compare_rows(order, a, b));
+                Value::text(
+                    rows.iter().map(|row| row[order.len()].varchar()).collect::<Vec<_>>().join(separator),
+                )
             }
-            Self::Sum(sum) => Value::Int(sum.integers.try_into().map_err(|_| {
-                ExecutionError::Value("integer overflow in sum(): cast its argument as real".to_owned())
-            })?),
+            (Self::Values(values), AggregateKind::Quantile { share, is_continuous })
+                if !values.is_empty() =>
+            {
+                quantile(values, *share, *is_continuous)?
+            }
+            (Self::Values(_), _) => Value::Null,
         })
     }
 }
 
-fn quantile<'a>(values: &'a [Value<'static>], kind: AggregateKind) -> Option<Value<'a>> {
-    let AggregateKind::Quantile { share, is_continuous } = kind else { return None };
-    let (count, last) = (values.len() as f64, values.len().checked_sub(1)?);
+/// Converts a value to one that can be interpolated.
+fn measurable(value: &Value<'_>) -> Result<Value<'static>, String> {
+    match value {
+        Value::Text(text) if let Some(time) = time_in(text) => Ok(like(time, time.instant())),
+        _ if value.is_number() || value.is_time() || matches!(value, Value::Interval(_)) => {
+            Ok(value.borrowed().into_owned())
+        }
+        _ => Err(format!(
+            "{} is no number or time for a quantile: write x::double, or use quantile_disc()",
+            value.shown()
+        )),
+    }
+}
+
+fn quantile<'a>(values: &'a [Value<'static>], share: f64, is_continuous: bool) -> Result<Value<'a>, String> {
+    let count = values.len() as f64;
+    let last = values.len() - 1;
     let rank = if is_continuous {
         share * last as f64
     } else {
-        (count - (count - share * count).floor()).max(1.0) - 1.0
+        // The rounding error of the product must not reach the next value.
+        (share * count * (1.0 - 2.0 * f64::EPSILON)).ceil().max(1.0) - 1.0
     };
     let mut sorted: Vec<_> = values.iter().collect();
     let (_, low, above) = sorted.select_nth_unstable_by((rank as usize).min(last), |a, b| a.total_cmp(b));
     if !is_continuous {
-        return Some(low.borrowed());
+        return Ok(low.borrowed());
     }
-    let high = above.iter().min_by(|a, b| a.total_cmp(b)).unwrap_or(low);
-    if low.is_time() {
-        let (low, high) = (low.to_time_ns()?, high.to_time_ns()?);
-        return Some(Value::time_ns(
-            low.saturating_add((high.saturating_sub(low) as f64 * rank.fract()) as i128),
-        ));
-    }
-    let (low, high) = (low.to_number()?.to_f64(), high.to_number()?.to_f64());
-    Some(Value::float(if rank.fract() == 0.0 { low } else { low + (high - low) * rank.fract() }))
+    let high = above.iter().min_by(|a, b| a.total_cmp(b)).filter(|_| rank.fract() != 0.0).unwrap_or(low);
+    interpolate(low, high, rank.fract())
 }
 
-impl Sum {
-    fn add(&mut self, number: Number) {
-        self.count += 1;
-        match number {
-            Number::Int(number) => self.integers += i128::from(number),
-            Number::Decimal(number)
-                if let Some(sum) = self.decimals.unwrap_or_default().aligned(number, i128::checked_add) =>
-            {
-                self.decimals = Some(sum);
-            }
-            Number::Float(_) | Number::Decimal(_) => {
-                let number = number.to_f64();
-                let (old, sum) = (self.floats, self.floats + number);
-                if sum.is_finite() {
-                    self.error +=
-                        if old.abs() >= number.abs() { (old - sum) + number } else { (number - sum) + old };
-                }
-                (self.floats, self.has_floats) = (sum, true);
-            }
+fn interpolate(low: &Value<'_>, high: &Value<'_>, share: f64) -> Result<Value<'static>, String> {
+    let between = |low: i128, high: i128, unit: i128| {
+        low + ((high.saturating_sub(low) / unit) as f64 * share).round() as i128 * unit
+    };
+    let out_of_range = || "a quantile is out of range".to_owned();
+    match (low, high) {
+        (Value::Interval(low), Value::Interval(high)) => {
+            let end = Instant::from_ns(between(low.length_ns(), high.length_ns(), 1000));
+            end.and_then(|end| Interval::between(Instant::default(), end))
+                .map(Value::from)
+                .ok_or_else(out_of_range)
         }
-    }
-
-    fn total(&self) -> f64 {
-        self.integers as f64 + self.decimals.map_or(0.0, Fixed::to_f64) + self.floats + self.error
+        _ if low.is_time() => {
+            let time = low.time()?;
+            let instant = Instant::from_ns(between(time.instant().ns(), high.instant()?.ns(), 1000));
+            Ok(like(time, instant.ok_or_else(out_of_range)?))
+        }
+        // As in DuckDB, the result keeps the scale, and is rounded toward zero.
+        (Value::Decimal(low), Value::Decimal(high))
+            if let Some((low, high)) = Decimal::parse(low).zip(Decimal::parse(high))
+                && let Some(distance) = high.checked_sub(low)
+                && let Some(step) = Decimal::from_f64(share)
+                    .and_then(|share| share.round(9, Rounding::Nearest)?.checked_mul(distance))
+                && let Some(exact) = low
+                    .checked_add(step)
+                    .and_then(|it| it.round(distance.scale().cast_signed(), Rounding::TowardZero)) =>
+        {
+            Ok(exact.into())
+        }
+        _ if share == 0.0 => low.float().map(Value::Float),
+        _ => Ok(Value::Float(low.float()? * (1.0 - share) + high.float()? * share)),
     }
 }

@@ -9,6 +9,10 @@ use super::keys::Keys;
 use super::memory::{ExecutionError, Memory, Purpose};
 use super::rows::Row;
 use crate::Value;
+use crate::expr::Fault;
+
+/// An estimate for a position and a message.
+const FAULT_BYTES: usize = 512;
 
 #[derive(Debug, Default)]
 pub(super) struct Latest {
@@ -21,14 +25,17 @@ pub(super) struct Latest {
 struct Version {
     timestamp: i64,
     /// `None` for a tombstone, and for a record that fails the condition. Both still supersede older records.
-    row: Option<Row>,
+    row: Outcome,
 }
+
+/// A fault comes with its record's position. It counts only if no later record supersedes it.
+pub(super) type Outcome = Result<Option<Row>, Box<(String, Fault)>>;
 
 impl Latest {
     pub(super) fn set(
         &mut self,
         record: &Record,
-        row: Option<Row>,
+        row: Outcome,
         memory: &mut Memory,
     ) -> Result<(), ExecutionError> {
         let key = [
@@ -36,7 +43,10 @@ impl Latest {
             Value::Int(record.partition.into()),
         ];
         let (index, is_new) = self.keys.insert(&key, memory, Purpose::Latest)?;
-        let size = |row: &Option<Row>| size_of::<Version>() + row.as_ref().map_or(0, Row::size_bytes);
+        let size = |row: &Outcome| {
+            size_of::<Version>()
+                + row.as_ref().map_or(FAULT_BYTES, |row| row.as_ref().map_or(0, Row::size_bytes))
+        };
         let (bytes, version) = (size(&row), Version { timestamp: record.timestamp, row });
         if is_new {
             self.versions.push(version);
@@ -46,8 +56,12 @@ impl Latest {
         memory.take(bytes, Purpose::Latest)
     }
 
+    pub(super) fn has_faults(&self) -> bool {
+        self.versions.iter().any(|version| version.row.is_err())
+    }
+
     /// Returns the rows in the order of their keys.
-    pub(super) fn rows(&self) -> impl Iterator<Item = &Row> {
+    pub(super) fn rows(&self) -> impl Iterator<Item = &Outcome> {
         let key = |index: usize| self.keys.get(index)[0].bytes();
         let mut order: Vec<usize> = (0..self.versions.len()).collect();
         order.sort_unstable_by(|&a, &b| {
@@ -56,6 +70,6 @@ impl Latest {
             key(a).cmp(key(b)).then_with(by_time).then_with(by_partition)
         });
         order.dedup_by_key(|index| key(*index));
-        order.into_iter().filter_map(|index| self.versions[index].row.as_ref())
+        order.into_iter().map(|index| &self.versions[index].row)
     }
 }

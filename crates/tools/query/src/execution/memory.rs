@@ -12,7 +12,7 @@ pub enum ExecutionError {
     /// The memory limit was reached. The text says how to change the query; the caller adds how to raise the
     /// limit.
     Memory(String),
-    /// A value cannot be computed, such as a sum that overflows.
+    /// A value cannot be computed, or a field is unknown.
     Value(String),
 }
 
@@ -54,7 +54,7 @@ impl Memory {
         let (what, fix) = match purpose {
             Purpose::Groups => ("its groups", "group by fewer values, or narrow where"),
             Purpose::Distinct => ("its distinct values", "narrow where"),
-            Purpose::Quantiles => ("the values of its quantiles", "narrow where"),
+            Purpose::Quantiles => ("the values of its quantiles or string_agg()", "narrow where"),
             Purpose::Latest => ("the last value of each key", "select fewer columns, or narrow where"),
             Purpose::Rows => ("its rows", "add a smaller limit, select fewer columns, or narrow where"),
         };

@@ -3,6 +3,7 @@
 use bytes::Bytes;
 use client::Record;
 
+use super::census::Census;
 use super::keys::Keys;
 use super::memory::{ALLOCATION_BYTES, ExecutionError, Memory, Purpose, size_of_values};
 use crate::Value;
@@ -46,6 +47,7 @@ impl Row {
 #[derive(Clone, Debug, Default)]
 pub(super) struct Rows {
     distinct: Keys,
+    census: Census,
     /// At most twice the rows that the result needs.
     kept: Vec<Row>,
     /// Whether `kept` has been cut, so that the last row that the result needs so far is at its final index.
@@ -67,6 +69,7 @@ impl Rows {
         record: Option<&Record>,
         memory: &mut Memory,
     ) -> Result<Option<Row>, ExecutionError> {
+        self.census.add(&plan.checks, values);
         let end = plan.end();
         let is_beyond = match plan.order.is_empty() || end == 0 {
             true => self.count >= end,
@@ -90,7 +93,8 @@ impl Rows {
         Ok(None)
     }
 
-    pub(super) fn finish(self, plan: &Plan) -> Vec<Row> {
+    pub(super) fn finish(self, plan: &Plan) -> Result<Vec<Row>, ExecutionError> {
+        self.census.check(&plan.checks)?;
         let mut rows = self.kept;
         if !plan.order.is_empty() {
             rows.sort_unstable_by(|a, b| plan.compare_rows(&a.cells, &b.cells));
@@ -98,6 +102,6 @@ impl Rows {
         rows.truncate(plan.end());
         rows.drain(..plan.offset.min(rows.len()));
         rows.iter_mut().for_each(|row| row.cells.truncate(plan.columns.len()));
-        rows
+        Ok(rows)
     }
 }

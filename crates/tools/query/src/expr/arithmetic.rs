@@ -1,132 +1,133 @@
-//! Arithmetic as in SQLite: an integer that overflows becomes a float, and division by zero is null. With a
-//! decimal, all but division is exact.
+//! Arithmetic on numbers, times and intervals, as in DuckDB. An overflow is an error.
 
-use super::Warning;
+use values::{Date, Decimal, Interval, Time};
+
+use super::calendar::{self, like};
 use crate::Value;
-use crate::time::{MILLISECOND_NS, SECONDS_START};
-use crate::value::Number;
+use crate::value::{Number, time_in};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Arithmetic {
     Add,
     Subtract,
     Multiply,
+    /// Gives a float.
     Divide,
+    /// `//`, which rounds toward zero.
+    DivideWhole,
     Remainder,
-}
-
-impl Arithmetic {
-    /// A time plus or minus milliseconds is a time, and the difference of two times is milliseconds. Returns `None` if
-    /// an operand is neither a number nor a time.
-    pub(super) fn apply(self, a: &Value<'_>, b: &Value<'_>) -> Option<Value<'static>> {
-        let (mut a, mut b) = (operand(a)?, operand(b)?);
-        match (self, a, b) {
-            (Self::Subtract, Operand::Time(_), _) => b = b.as_unix_time(),
-            (Self::Subtract, _, Operand::Time(_)) => a = a.as_unix_time(),
-            _ => {}
-        }
-        Some(match (self, a, b) {
-            (Self::Subtract, Operand::Time(a), Operand::Time(b)) => {
-                Number::milliseconds(a.checked_sub(b)?).into()
-            }
-            (Self::Subtract, Operand::Time(ns), Operand::Number(ms)) => {
-                Value::time_ns(ns.checked_sub(ms.to_ns())?)
-            }
-            (Self::Add, Operand::Time(ns), Operand::Number(ms))
-            | (Self::Add, Operand::Number(ms), Operand::Time(ns)) => {
-                Value::time_ns(ns.checked_add(ms.to_ns())?)
-            }
-            (_, a, b) => {
-                let (a, b) = (a.to_number(), b.to_number());
-                self.of_decimals(a, b).or_else(|| self.of_numbers(a, b)).map_or(Value::Null, Value::from)
-            }
-        })
-    }
-
-    /// Returns a warning if the result is unlikely to be the intended one.
-    pub(super) fn doubt(self, a: &Value<'_>, b: &Value<'_>) -> Option<Warning> {
-        matches!(self, Self::Subtract | Self::Divide | Self::Remainder).then_some(())?;
-        match (self, operand(a)?, operand(b)?) {
-            // Unix seconds look like a few weeks in milliseconds.
-            (Self::Subtract, Operand::Time(_), Operand::Number(number))
-                if number.unix_unit_ns() > MILLISECOND_NS =>
-            {
-                Some(Warning::AmbiguousUnit)
-            }
-            (Self::Divide, Operand::Number(Number::Int(a)), Operand::Number(Number::Int(b))) => {
-                a.checked_rem(b).filter(|rest| *rest != 0).map(|_| Warning::Truncated)
-            }
-            (Self::Remainder, Operand::Number(a), Operand::Number(b)) if self.of_decimals(a, b).is_none() => {
-                (a.to_f64().fract() != 0.0 || b.to_f64().fract() != 0.0).then_some(Warning::Truncated)
-            }
-            _ => None,
-        }
-    }
-
-    fn of_decimals(self, a: Number, b: Number) -> Option<Number> {
-        (matches!(a, Number::Decimal(_)) || matches!(b, Number::Decimal(_))).then_some(())?;
-        let (a, b) = (a.to_fixed()?, b.to_fixed()?);
-        let exact = match self {
-            Self::Add => a.aligned(b, i128::checked_add),
-            Self::Subtract => a.aligned(b, i128::checked_sub),
-            Self::Multiply => a.multiply(b),
-            Self::Remainder => a.aligned(b, i128::checked_rem),
-            Self::Divide => None,
-        };
-        exact.map(Number::Decimal)
-    }
-
-    fn of_numbers(self, a: Number, b: Number) -> Option<Number> {
-        let exact = |checked: fn(i64, i64) -> Option<i64>| match (a, b) {
-            (Number::Int(a), Number::Int(b)) => checked(a, b).map(Number::Int),
-            _ => None,
-        };
-        let (x, y) = (a.to_f64(), b.to_f64());
-        Some(match self {
-            Self::Add => exact(i64::checked_add).unwrap_or(Number::Float(x + y)),
-            Self::Subtract => exact(i64::checked_sub).unwrap_or(Number::Float(x - y)),
-            Self::Multiply => exact(i64::checked_mul).unwrap_or(Number::Float(x * y)),
-            Self::Divide if y == 0.0 => return None,
-            Self::Divide => exact(i64::checked_div).unwrap_or(Number::Float(x / y)),
-            Self::Remainder if b.to_i64() == 0 => return None,
-            Self::Remainder => exact(|a, b| Some(a.wrapping_rem(b)))
-                .unwrap_or_else(|| Number::Float(a.to_i64().wrapping_rem(b.to_i64()) as f64)),
-        })
-    }
 }
 
 #[derive(Clone, Copy)]
 enum Operand {
     Number(Number),
-    /// Nanoseconds since the epoch.
-    Time(i128),
+    Time(Time),
+    Interval(Interval),
 }
 
-impl Operand {
-    /// Turns a number into a time if it is Unix seconds, or over three years in milliseconds.
-    fn as_unix_time(self) -> Self {
-        match self {
-            Self::Number(number)
-                if number.unix_unit_ns() != MILLISECOND_NS
-                    || number.to_i64().unsigned_abs() >= 100 * SECONDS_START =>
-            {
-                Self::Time(number.to_unix_ns())
+impl Arithmetic {
+    pub(crate) fn apply(self, a: &Value<'_>, b: &Value<'_>) -> Result<Value<'static>, String> {
+        use Arithmetic::{Add, Divide, Multiply, Subtract};
+        use Operand::{Interval as Span, Number as Count, Time as At};
+        if a.is_null() || b.is_null() {
+            return Ok(Value::Null);
+        }
+        let wrong =
+            |fix: &str| format!("failed to compute {} {} {}: {fix}", a.shown(), self.symbol(), b.shown());
+        let result = match (self, operand(a)?, operand(b)?) {
+            (_, Count(x), Count(y)) => return self.of_numbers(x, y).map_err(wrong),
+            (Subtract, At(Time::Date(x)), At(Time::Date(y))) => {
+                Some(Value::Int(i64::from(x.days()) - i64::from(y.days())))
             }
-            other => other,
-        }
+            (Subtract, At(x), At(y)) => Interval::between(y.instant(), x.instant()).map(Value::from),
+            (Add, At(Time::Date(date)), Count(Number::Int(days)))
+            | (Add, Count(Number::Int(days)), At(Time::Date(date))) => add_days(date, days),
+            (Subtract, At(Time::Date(date)), Count(Number::Int(days))) => {
+                add_days(date, days.saturating_neg())
+            }
+            (Add, Span(x), Span(y)) => x.checked_add(y).map(Value::from),
+            (Subtract, Span(x), Span(y)) => y.checked_neg().and_then(|y| x.checked_add(y)).map(Value::from),
+            (Add, _, Span(interval)) => shift(a.time()?, Some(interval)),
+            (Add, Span(interval), _) => shift(b.time()?, Some(interval)),
+            (Subtract, _, Span(interval)) => shift(a.time()?, interval.checked_neg()),
+            (Multiply, Span(interval), Count(factor)) | (Multiply, Count(factor), Span(interval)) => {
+                match factor {
+                    Number::Int(factor) => interval.checked_mul(factor.into()),
+                    _ => calendar::scale(interval, |part| part * factor.to_f64()),
+                }
+                .map(Value::from)
+            }
+            (Divide, Span(interval), Count(divisor)) => {
+                calendar::scale(interval, |part| part / divisor.to_f64()).map(Value::from)
+            }
+            (Divide, Span(x), Span(y)) if x.months == 0 && y.months == 0 => {
+                Some(Value::Float(x.length_ns() as f64 / y.length_ns() as f64))
+            }
+            (Add | Subtract, At(_), Count(_)) | (Add | Subtract, Count(_), At(_)) => {
+                return Err(wrong(
+                    "the number has no unit; write x * interval '1 millisecond' for a duration, or x::timestamptz for a Unix time",
+                ));
+            }
+            _ => return Err(wrong("epoch_ms(x) turns a time or an interval into a number")),
+        };
+        result.ok_or_else(|| wrong("the result is out of range"))
     }
 
-    fn to_number(self) -> Number {
+    fn of_numbers(self, a: Number, b: Number) -> Result<Value<'static>, &'static str> {
+        if self == Self::Divide {
+            return Ok(Value::Float(a.to_f64() / b.to_f64()));
+        }
+        let exact = a.to_decimal().zip(b.to_decimal());
+        // DuckDB would not round the quotient of other numbers.
+        if self == Self::DivideWhole && exact.is_none_or(|(a, b)| a.scale() > 0 || b.scale() > 0) {
+            return Err("// takes integers; write floor(a / b)");
+        }
+        let Some((x, y)) = exact else {
+            return Ok(Value::Float(match self {
+                Self::Add => a.to_f64() + b.to_f64(),
+                Self::Subtract => a.to_f64() - b.to_f64(),
+                Self::Multiply => a.to_f64() * b.to_f64(),
+                _ => a.to_f64() % b.to_f64(),
+            }));
+        };
+        let apply = match self {
+            Self::Add => Decimal::checked_add,
+            Self::Subtract => Decimal::checked_sub,
+            Self::Multiply => Decimal::checked_mul,
+            _ if y.unscaled() == 0 => return Err("division by zero; nullif(b, 0) makes the result null"),
+            Self::Remainder => Decimal::checked_rem,
+            _ => Decimal::checked_div_whole,
+        };
+        apply(x, y).map(Value::from).ok_or("the result has more than 38 digits; write x::double")
+    }
+
+    fn symbol(self) -> &'static str {
         match self {
-            Self::Number(number) => number,
-            Self::Time(ns) => Number::milliseconds(ns),
+            Self::Add => "+",
+            Self::Subtract => "-",
+            Self::Multiply => "*",
+            Self::Divide => "/",
+            Self::DivideWhole => "//",
+            Self::Remainder => "%",
         }
     }
 }
 
-fn operand(value: &Value<'_>) -> Option<Operand> {
-    match value.to_number() {
-        Some(number) if !value.is_time() => Some(Operand::Number(number)),
-        _ => value.to_time_ns().map(Operand::Time),
+fn operand(value: &Value<'_>) -> Result<Operand, String> {
+    match value {
+        _ if let Some(number) = value.to_number() => Ok(Operand::Number(number)),
+        Value::Interval(interval) => Ok(Operand::Interval(**interval)),
+        Value::Text(text) if let Some(time) = time_in(text) => Ok(Operand::Time(time)),
+        _ if value.is_time() => value.time().map(Operand::Time),
+        _ => value.number().map(Operand::Number),
     }
+}
+
+fn add_days(date: Date, days: i64) -> Option<Value<'static>> {
+    let days = i32::try_from(i64::from(date.days()).checked_add(days)?).ok()?;
+    Some(Value::Date(Date::from_days(days)))
+}
+
+fn shift(time: Time, interval: Option<Interval>) -> Option<Value<'static>> {
+    Some(like(time, interval?.after(time.instant())?))
 }

@@ -63,8 +63,11 @@ impl Budget {
     }
 
     /// Checks before an allocation that its result can be charged, and exhausts the budget otherwise.
-    pub(super) fn check_room(&self, bytes: usize) -> Option<()> {
-        if bytes.saturating_mul(CREATION_COST) < self.0.get() { Some(()) } else { self.create(bytes) }
+    pub(super) fn check_room(&self, bytes: usize) -> Result<(), String> {
+        if bytes.saturating_mul(CREATION_COST) < self.0.get() {
+            return Ok(());
+        }
+        self.create(bytes).ok_or_else(|| Self::EXHAUSTED.to_owned())
     }
 
     pub(super) fn charge(&self, value: &Value<'_>) {

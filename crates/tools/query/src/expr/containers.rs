@@ -3,9 +3,11 @@
 use std::borrow::Cow;
 use std::cmp::Ordering;
 
+use values::json;
+
 use super::Budget;
+use crate::Value;
 use crate::value::from_json;
-use crate::{Value, json};
 
 /// The memory of a `serde_json` object, and that of one item or field.
 const OBJECT_BYTES: usize = 640;
@@ -36,7 +38,7 @@ pub(super) fn contains(whole: &Value<'_>, part: &Value<'_>, budget: &Budget) -> 
             // Text may be converted again for each item.
             is_found = is_found
                 || (budget.read(part.bytes().len()).is_some()
-                    && from_json::value_of(item).compare(part).is_some_and(Ordering::is_eq));
+                    && from_json::value_of(item).compare(part).is_ok_and(Ordering::is_eq));
         }),
         (Value::Json(object), _) => {
             let wanted = part.to_text()?;

@@ -1,15 +1,16 @@
 //! The record that an expression is evaluated for.
 
 use std::borrow::Cow;
-use std::cell::{Cell, OnceCell, RefCell};
+use std::cell::{OnceCell, RefCell};
 
 use client::Record;
 use schema_formats::value::Typed;
+use values::json;
 
 use super::paths::{self, Path, Paths, Root};
-use super::{Budget, typed};
+use super::{Budget, Fault, Names, Step, typed};
+use crate::Value;
 use crate::value::from_json;
-use crate::{Value, json};
 
 /// The timestamp of a record that has none.
 const NO_TIMESTAMP: i64 = -1;
@@ -69,19 +70,6 @@ impl std::fmt::Debug for Decoded<'_> {
     }
 }
 
-/// A reason for a warning about a record.
-#[derive(Clone, Copy, Debug)]
-pub(crate) enum Warning {
-    Unreadable,
-    NotANumber,
-    Incomparable,
-    Unconvertible,
-    NumbersAsText,
-    AmbiguousUnit,
-    Truncated,
-    NoOffset,
-}
-
 pub(crate) struct Input<'a> {
     decoded: Option<Decoded<'a>>,
     paths: &'a [Path],
@@ -92,15 +80,22 @@ pub(crate) struct Input<'a> {
     /// The values of [`Expr::Element`](super::Expr::Element).
     elements: RefCell<Vec<Value<'static>>>,
     pub(crate) budget: Budget,
-    warnings: Cell<u8>,
+    /// The values of [`Op::Once`](super::Op::Once).
+    cache: RefCell<Vec<Option<Value<'a>>>>,
+    names: Option<&'a Names>,
 }
 
 /// The value of each path that a key or value has, or `None` if it cannot be read.
 type Fields<'a> = Option<Vec<Option<Value<'a>>>>;
 
 impl<'a> Input<'a> {
-    pub(crate) fn of_record(decoded: Decoded<'a>, paths: &'a Paths, budget: Budget) -> Self {
-        Self { decoded: Some(decoded), paths: &paths.0, ..Self::of_columns(&[], budget) }
+    pub(crate) fn of_record(
+        decoded: Decoded<'a>,
+        paths: &'a Paths,
+        names: &'a Names,
+        budget: Budget,
+    ) -> Self {
+        Self { decoded: Some(decoded), paths: &paths.0, names: Some(names), ..Self::of_columns(&[], budget) }
     }
 
     pub(crate) fn of_columns(columns: &'a [Value<'a>], budget: Budget) -> Self {
@@ -111,12 +106,9 @@ impl<'a> Input<'a> {
             columns,
             elements: RefCell::default(),
             budget,
-            warnings: Cell::new(0),
+            cache: RefCell::default(),
+            names: None,
         }
-    }
-
-    pub(super) fn record(&self) -> Option<&'a Record> {
-        self.decoded.map(|decoded| decoded.record)
     }
 
     pub(crate) fn set_element(&self, level: usize, value: Value<'static>) {
@@ -129,25 +121,53 @@ impl<'a> Input<'a> {
         self.elements.borrow().get(level).cloned().unwrap_or(Value::Null)
     }
 
-    pub(crate) fn warn(&self, warning: Warning) {
-        self.warnings.set(self.warnings.get() | (1 << warning as u8));
+    /// Returns the value in this slot of the cache, and evaluates it the first time.
+    pub(super) fn once(
+        &self,
+        slot: usize,
+        evaluate: impl FnOnce() -> Result<Value<'a>, Fault>,
+    ) -> Result<Value<'a>, Fault> {
+        if let Some(Some(value)) = self.cache.borrow().get(slot) {
+            return Ok(value.clone());
+        }
+        let value = evaluate()?;
+        let mut cache = self.cache.borrow_mut();
+        let length = cache.len().max(slot + 1);
+        cache.resize(length, None);
+        cache[slot] = Some(value.clone());
+        Ok(value)
     }
 
-    /// Returns a bit for each [`Warning`] that applies.
-    pub(crate) fn warnings(&self) -> u8 {
-        self.warnings.get()
+    /// Follows steps into a value. If they are the path with an `index`, notes whether the value has it.
+    pub(super) fn member<'v>(&self, value: Value<'v>, steps: &[Step], index: Option<usize>) -> Value<'v> {
+        if let Some((index, names)) = index.zip(self.names)
+            && !names.is_found(index)
+            && !value.is_null()
+        {
+            let is_found = paths::follow(value.borrowed(), steps, &self.budget).is_some();
+            names.note(index, is_found, steps, || str::from_utf8(value.bytes()).ok());
+        }
+        paths::follow(value, steps, &self.budget).unwrap_or(Value::Null)
     }
 
-    pub(super) fn field(&self, index: usize) -> Value<'a> {
-        let Some(fields) = self.fields(index) else {
-            self.warn(Warning::Unreadable);
-            return Value::Null;
-        };
-        fields[index].clone().unwrap_or(Value::Null)
+    pub(super) fn field(&self, index: usize) -> Result<Value<'a>, Fault> {
+        Ok(self.fields(index).ok_or(Fault::Unreadable)?[index].clone().unwrap_or(Value::Null))
     }
 
-    pub(super) fn has_field(&self, index: usize) -> bool {
-        self.fields(index).is_some_and(|fields| fields[index].is_some())
+    /// Returns `None` if the key or value in which the path starts is null or cannot be read.
+    pub(super) fn has_field(&self, index: usize) -> Option<bool> {
+        self.bytes(self.paths[index].root)?;
+        Some(self.fields(index)?[index].is_some())
+    }
+
+    /// Returns the text of the key or value.
+    pub(super) fn source(&self, root: Root) -> Option<&'a str> {
+        str::from_utf8(self.bytes(root)?).ok().map(str::trim)
+    }
+
+    fn bytes(&self, root: Root) -> Option<&'a [u8]> {
+        let record = self.decoded?.record;
+        if root == Root::Key { record.key.as_deref() } else { record.value.as_deref() }
     }
 
     /// Returns the fields of the key or value in which the path with this index starts.
@@ -198,7 +218,7 @@ impl<'a> Input<'a> {
             Part::Partition => Value::Int(record.partition.into()),
             Part::Offset => Value::Int(record.offset),
             Part::Time if record.timestamp == NO_TIMESTAMP => Value::Null,
-            Part::Time => Value::time(record.timestamp),
+            Part::Time => Value::at_ms(record.timestamp),
         }
     }
 }

@@ -3,9 +3,11 @@
 use std::borrow::Cow;
 use std::fmt;
 
+use values::json;
+
 use super::Budget;
+use crate::Value;
 use crate::value::from_json;
-use crate::{Value, json};
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Step {
@@ -17,6 +19,8 @@ pub(crate) enum Step {
 pub(crate) enum Root {
     Key,
     Value,
+    /// An element of an array, in a lambda or with `unnest`.
+    Element,
 }
 
 /// A field of a record's key or value, at any depth.
@@ -52,7 +56,7 @@ impl fmt::Display for Path {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(if self.root == Root::Key { "_key" } else { "" })?;
         self.steps.iter().enumerate().try_for_each(|(at, step)| match step {
-            Step::Field(name) if at == 0 && self.root == Root::Value => f.write_str(name),
+            Step::Field(name) if at == 0 && self.root != Root::Key => f.write_str(name),
             Step::Field(name) => write!(f, ".{name}"),
             Step::Index(index) => write!(f, "[{index}]"),
         })
@@ -77,7 +81,12 @@ pub(super) fn follow<'a>(value: Value<'a>, steps: &[Step], budget: &Budget) -> O
 
 /// Like [`follow`], from valid JSON text.
 pub(super) fn find<'a>(json: &'a str, steps: &[Step], budget: &Budget) -> Option<Value<'a>> {
-    let inner = steps.iter().try_fold(json, |text, step| {
+    find_text(json, steps, budget).map(from_json::value_of)
+}
+
+/// Like [`find`], but returns JSON text.
+pub(super) fn find_text<'a>(json: &'a str, steps: &[Step], budget: &Budget) -> Option<&'a str> {
+    steps.iter().try_fold(json, |text, step| {
         budget.read(text.len())?;
         let (mut found, mut index) = (None, 0);
         match step {
@@ -94,6 +103,5 @@ pub(super) fn find<'a>(json: &'a str, steps: &[Step], budget: &Budget) -> Option
             }),
         };
         found
-    });
-    inner.map(from_json::value_of)
+    })
 }

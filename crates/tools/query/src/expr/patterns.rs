@@ -3,7 +3,7 @@
 use regex::{Regex, RegexBuilder};
 
 use super::Budget;
-use crate::regex_limits;
+use crate::{Value, regex_limits};
 
 /// Limits on a compiled regular expression and on its cache. The `regex` crate does not report a size, so a
 /// pattern counts with the first limit that it fits.
@@ -18,7 +18,47 @@ pub(crate) struct Pattern {
     steps_per_byte: usize,
 }
 
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) enum PatternUse {
+    Test,
+    /// Gives the text that the group with this number matches.
+    Capture(usize),
+    /// Replaces at most `count` matches. The template has the syntax of the crate `regex`.
+    Replace {
+        template: String,
+        count: usize,
+    },
+}
+
 impl Pattern {
+    /// Returns `None` if the budget runs out.
+    pub(super) fn apply(&self, how: &PatternUse, text: &str, budget: &Budget) -> Option<Value<'static>> {
+        match how {
+            PatternUse::Test => self.is_match(text, budget).map(Value::Bool),
+            PatternUse::Capture(group) => self.capture(text, *group, budget).map(Value::text),
+            PatternUse::Replace { template, count } => {
+                self.replace(text, template, *count, budget).map(Value::text)
+            }
+        }
+    }
+
+    fn replace(&self, text: &str, template: &str, count: usize, budget: &Budget) -> Option<String> {
+        let mut matches = self.regex.captures_iter(text).take(count);
+        let mut replaced = String::new();
+        let mut end = 0;
+        loop {
+            // Each search may read the whole rest.
+            budget
+                .read((text.len() - end).saturating_mul(self.steps_per_byte).saturating_mul(self.groups()))?;
+            let Some(groups) = matches.next() else { return Some(replaced + &text[end..]) };
+            let whole = groups.get_match();
+            budget.create(template.len() + template.matches('$').count().saturating_mul(whole.len()))?;
+            replaced.push_str(&text[end..whole.start()]);
+            groups.expand(template, &mut replaced);
+            end = whole.end();
+        }
+    }
+
     /// Returns `None` if the budget does not cover the worst case, because a match cannot be interrupted.
     pub(super) fn is_match(&self, text: &str, budget: &Budget) -> Option<bool> {
         budget.read(text.len().saturating_mul(self.steps_per_byte) / STEPS_PER_COST)?;
@@ -26,7 +66,7 @@ impl Pattern {
     }
 
     /// Returns what a group matches in the first match, or the empty text.
-    pub(super) fn capture<'a>(&self, text: &'a str, group: usize, budget: &Budget) -> Option<&'a str> {
+    fn capture<'a>(&self, text: &'a str, group: usize, budget: &Budget) -> Option<&'a str> {
         // Each step also copies the positions of the groups.
         budget.read(text.len().saturating_mul(self.steps_per_byte).saturating_mul(self.groups()))?;
         Some(

@@ -7,11 +7,11 @@ use schema_formats::connect_envelope::{ConnectType, open_envelope};
 use schema_formats::json::Json;
 use schema_formats::value::{Event, JsonWriter, Scalar, Typed, Visitor};
 use schema_formats::{Format, PayloadError, parse_json};
+use values::{Date, Instant, Interval};
 
 use super::Budget;
 use super::paths::{Path, Root, Step};
 use crate::Value;
-use crate::value::{Fixed, Number};
 
 const PAYLOAD: &str = "payload";
 
@@ -203,15 +203,20 @@ fn value_of(scalar: Scalar<'_>) -> Value<'static> {
         Scalar::Bool(value) => Value::Bool(value),
         Scalar::Int(number) | Scalar::TimeOfDay { count: number, .. } => Value::Int(number),
         Scalar::Long(number) => {
-            number.try_into().map_or_else(|_| Number::Decimal(Fixed::new(number, 0)).into(), Value::Int)
+            number.try_into().map_or_else(|_| Value::Decimal(number.to_string().into()), Value::Int)
         }
         // By its digits, so that the float 0.1 equals the literal 0.1.
         Scalar::Float(number) => Value::Float(number.to_string().parse().unwrap_or(f64::NAN)),
         Scalar::Double(number) => Value::Float(number),
         Scalar::Decimal(number) => Value::Decimal(number.to_string().into()),
-        Scalar::Date(days) => Value::Date(days),
-        Scalar::Timestamp { count, unit_ns } => Value::Time(count.saturating_mul(unit_ns.into()), unit_ns),
-        Scalar::Duration { ns } => Number::milliseconds(ns).into(),
+        Scalar::Date(days) => Value::Date(Date::from_days(days)),
+        Scalar::Timestamp { count, unit_ns } => {
+            match Instant::from_ns(count.saturating_mul(unit_ns.into())) {
+                Some(instant) => Value::Time(instant, unit_ns),
+                None => Value::Decimal(count.to_string().into()),
+            }
+        }
+        Scalar::Duration { ns } => Interval { ns, ..Interval::default() }.into(),
         Scalar::String(text) => Value::text(text),
         Scalar::Bytes(bytes) => Value::Bytes(bytes.to_vec().into()),
     }

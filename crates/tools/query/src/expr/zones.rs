@@ -1,13 +1,11 @@
-//! Time zones. A *local* time is what a clock in a zone shows, held as if it were UTC.
+//! `at time zone`. As in DuckDB, it turns an instant into a local time, and a local time into an instant.
 
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
+use values::time::SECOND_NS;
+use values::{Instant, Time};
 
-use super::{Input, Warning};
 use crate::Value;
-use crate::time::lacks_offset;
-
-const SECOND_NS: i128 = 1_000_000_000;
 
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Zone(TimeZone);
@@ -18,29 +16,33 @@ impl Zone {
         TimeZone::get(name).ok().map(Self)
     }
 
-    pub(super) fn to_local(&self, time: &Value<'_>, input: &Input<'_>) -> Value<'static> {
-        if matches!(time, Value::Text(text) if lacks_offset(text)) || matches!(time, Value::Date(_)) {
-            input.warn(Warning::NoOffset);
+    pub(super) fn convert(&self, value: &Value<'_>) -> Result<Value<'static>, String> {
+        if value.is_null() {
+            return Ok(Value::Null);
         }
-        convert(time, input, |instant| {
-            Some(instant.as_nanosecond() + i128::from(self.0.to_offset(instant).seconds()) * SECOND_NS)
-        })
-    }
-
-    /// As in DuckDB, a local time that daylight saving time skips or repeats resolves to the later instant.
-    pub(super) fn to_instant(&self, local: &Value<'_>, input: &Input<'_>) -> Value<'static> {
-        convert(local, input, |local| {
-            Some(
-                self.0.to_ambiguous_timestamp(TimeZone::UTC.to_datetime(local)).later().ok()?.as_nanosecond(),
-            )
-        })
+        let time = value.time()?;
+        let wrong = |error| format!("failed to convert {}: {error}", value.shown());
+        let instant = Timestamp::from_nanosecond(time.instant().ns()).map_err(wrong)?;
+        match (time, value) {
+            (Time::Zoned { .. }, _) => {
+                let offset_ns = i128::from(self.0.to_offset(instant).seconds()) * i128::from(SECOND_NS);
+                Ok(Value::Local(Instant::from_ns(instant.as_nanosecond() + offset_ns).unwrap_or_default()))
+            }
+            (_, Value::Text(_)) => Err(format!(
+                "{} has no UTC offset: before `at time zone`, write x::timestamptz if it is UTC, or x::timestamp if it is the \
+                 zone's local time",
+                value.shown()
+            )),
+            _ => {
+                // As in DuckDB, a local time that daylight saving time skips or repeats resolves to the later instant.
+                let later = self.0.to_ambiguous_timestamp(TimeZone::UTC.to_datetime(instant)).later();
+                Ok(Value::at(instant_of(later.map_err(wrong)?)))
+            }
+        }
     }
 }
 
-fn convert(time: &Value<'_>, input: &Input<'_>, to_ns: impl Fn(Timestamp) -> Option<i128>) -> Value<'static> {
-    if time.has_doubtful_unit() {
-        input.warn(Warning::AmbiguousUnit);
-    }
-    let converted = time.to_time_ns().and_then(|ns| to_ns(Timestamp::from_nanosecond(ns).ok()?));
-    super::or_null(converted.map(Value::time_ns), std::slice::from_ref(time), input)
+/// Every time of `jiff` is within the range of an instant.
+pub(super) fn instant_of(time: Timestamp) -> Instant {
+    Instant::from_ns(time.as_nanosecond()).unwrap_or_default()
 }

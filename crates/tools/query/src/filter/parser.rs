@@ -193,7 +193,7 @@ impl Parser {
 /// Makes a bare operand a test of its presence.
 fn condition(node: Expr) -> Expr {
     match node {
-        Expr::Call(ref op, _) if !matches!(op, Op::Path(_)) => node,
+        Expr::Call(ref op, _) if !matches!(op, Op::Path(..)) => node,
         _ => Expr::Call(Op::Exists, vec![node]),
     }
 }

@@ -41,7 +41,6 @@ fn expressions_evaluate_against_a_record() {
         "timestamp < '5m ago' and timestamp > '2023-01-01'",
         "false or (true and !false)",
         "offset < 41 or offset <= 41",
-        "value.amount != 'many'",
     ] {
         assert!(Filter::parse(text).unwrap().is_true(&record), "{text}");
         assert_eq!(Filter::parse(text).unwrap().is_true_within_limits(&record), Some(true), "{text}");
@@ -104,9 +103,9 @@ fn operands_are_converted_as_in_sql() {
             r#"{"at": 1700000000000}"#,
             "timestamp == value.at and value.at > '2023-11-14' and value.at < '5m ago'",
         ),
-        (r#"{"a": 1} x"#, "value.a == null and value contains '1} x'"),
+        (r#"{"a": 1} x"#, "value contains '1} x'"),
         (r#"{"a": 1, "b": 1e999}"#, "value.a == 1 and value.b > 1"),
-        (r#"{"a": 1, "b": "\ud800", "c": NaN}"#, "value.a == 1 and value.c == null"),
+        (r#"{"a": 1, "b": "\ud800", "c": NaN}"#, "value.a == 1 and value.c > 1"),
     ] {
         let record = Record { value: Some(Bytes::from_static(value.as_bytes())), ..record() };
         assert!(Filter::parse(text).unwrap().is_true(&record), "{text}");
@@ -131,15 +130,9 @@ fn whatever_cannot_be_read_or_compared_is_counted() {
         (0..).zip([r#"{"a": 2, "b": {}}"#, "text", r#"{"a": NaN}"#, r#"{"a": "x"}"#, r#"{"a": []}"#])
     {
         let record = Record { offset, value: Some(Bytes::from_static(value.as_bytes())), ..record() };
-        assert_eq!(filter.is_true(&record), offset == 0);
+        assert_eq!(filter.is_true(&record), offset == 0 || offset == 2);
     }
-    assert_eq!(
-        filter.warnings(),
-        [
-            "no record that was read has the field \"value.b.typo\": names are case-sensitive",
-            "the fields of 1 record (first: orders-2@1) were read as null, because the data is not JSON and was not decoded",
-            "NaN in 1 record (first: orders-2@2) was read as null",
-            "values in 2 records (first: orders-2@3) could not be compared, because their types differ",
-        ]
-    );
+    assert_eq!(filter.unknown_field().unwrap(), "no record that was read has the field \"value.b.typo\"");
+    let omitted = "the filter left out 3 records, first orders-2@1: it has no fields, because it is not JSON and was not decoded";
+    assert_eq!(filter.omitted().unwrap(), omitted);
 }

@@ -29,7 +29,7 @@ pub(super) fn tokens(text: &str) -> Result<Vec<Token>, String> {
             let belongs =
                 |c: char| c.is_ascii_digit() || (!after_index && matches!(c, '.' | 'e' | 'E' | '-' | '+'));
             let end = rest.find(|c| !belongs(c)).unwrap_or(rest.len());
-            crate::json::checked(&rest[..end])
+            values::json::checked(&rest[..end])
                 .ok_or_else(|| format!("{:?} is not a number", &rest[..end]))?;
             tokens.push(Token::Number(rest[..end].to_owned()));
             end

@@ -1,18 +1,20 @@
 //! Turns the parser's expressions into ours, and computes those that are constant.
 
+mod aggregates;
 mod arrays;
 mod calls;
-mod durations;
+mod casts;
 mod paths;
-mod zones;
+mod patterns;
 
 use sqlparser::ast::{self, BinaryOperator as Binary, UnaryOperator as Unary};
+use values::Decimal;
 
 use super::syntax::shorten;
 pub(super) use super::tokens::unsupported;
 use crate::Value;
 use crate::expr::{
-    Arithmetic, Budget, Comparison, Expr, Input, Op, Part, Paths, Pattern, Patterns, Warning, functions,
+    Arithmetic, Budget, Cast, Comparison, Expr, Input, Op, Part, Paths, Patterns, Type, functions,
 };
 use crate::plan::{Aggregate, AggregateKind};
 use crate::value::{from_json, relative_time, time_literal};
@@ -22,8 +24,7 @@ const DEPTH_MAX: usize = 100;
 /// Limit on the operators, functions and columns of a statement, with its aliases expanded.
 const OPERATIONS_MAX: usize = 2_000;
 const LITERAL_BYTES_MAX: usize = 2 << 20;
-/// Limit on the text of all regular expressions. Parsing `\w` takes several KiB before any size limit applies.
-const PATTERN_BYTES_MAX: usize = 8 << 10;
+const ARROW: &str = "the operator -> is not supported: write a.b, a['b'] or a->>'b'";
 
 /// The names that an expression may use.
 #[derive(Clone, Copy, Debug)]
@@ -49,6 +50,7 @@ struct Alias<'a> {
     /// Whether it is computed from the field of the same name, as in `lower(city) as city`. Within a larger
     /// expression, the name then means the field.
     hides_field: bool,
+    has_aggregate: bool,
 }
 
 #[derive(Default)]
@@ -56,6 +58,8 @@ pub(super) struct Lowering<'a> {
     pub(super) now_ms: i64,
     pub(super) table_alias: Option<&'a str>,
     pub(super) fields: Paths,
+    /// See [`Plan::shadowed`](crate::plan::Plan::shadowed).
+    pub(super) shadowed: Vec<usize>,
     /// The aggregates and their arguments. [`Expr::Column`] refers to them.
     pub(super) aggregates: Vec<(Aggregate, Expr)>,
     /// Number of the parser's nodes visited.
@@ -89,7 +93,8 @@ impl<'a> Lowering<'a> {
     pub(super) fn add_alias(&mut self, name: &'a str, expr: &'a ast::Expr, lowered: &Expr) {
         let hides_field =
             lowered.any(&|it| matches!(it, Expr::Field(index) if self.fields.0[*index].starts_with(name)));
-        self.aliases.push(Alias { name, expr, hides_field });
+        let has_aggregate = lowered.any(&|it| matches!(it, Expr::Column(_)));
+        self.aliases.push(Alias { name, expr, hides_field, has_aggregate });
     }
 
     pub(super) fn alias(&self, name: &str) -> Option<&'a ast::Expr> {
@@ -191,7 +196,7 @@ impl<'a> Lowering<'a> {
             E::Subquery(_) | E::Exists { .. } | E::In { .. } => return Err(unsupported("a subquery")),
             E::AnyOp { .. } | E::AllOp { .. } => (self.quantified(expr, scope), false),
             E::AtTimeZone { timestamp, time_zone } => (self.at_time_zone(timestamp, time_zone, scope), false),
-            E::Lambda(_) => return Err("the operator -> is not supported: write a.b or a['b']".to_owned()),
+            E::Lambda(_) => return Err(ARROW.to_owned()),
             _ => return Err(unsupported("this kind of expression")),
         };
         if is_negated { self.call(Op::Not, vec![lowered?]) } else { lowered }
@@ -212,6 +217,9 @@ impl<'a> Lowering<'a> {
                 }
             }
         }
+        if is_comparison {
+            refuse_old_type_names(&operands)?;
+        }
         if op == (Op::In { is_sorted: true }) {
             operands[1..].sort_by(|a, b| match (a, b) {
                 (Expr::Literal(a), Expr::Literal(b)) => a.total_cmp(b),
@@ -224,20 +232,19 @@ impl<'a> Lowering<'a> {
             return Ok(call);
         }
         let input = Input::of_columns(&[], self.budget.clone());
-        let value = call.evaluate(&input).into_owned();
+        let value = call.evaluate(&input).map(Value::into_owned);
         self.budget.update(&input.budget);
         if input.budget.is_exhausted() {
             return Err(Budget::EXHAUSTED.to_owned());
         }
-        // Only an evaluation for a record can warn.
-        Ok(if input.warnings() & (1 << Warning::Truncated as u8) == 0 { Expr::Literal(value) } else { call })
+        value.map(Expr::Literal).map_err(|fault| fault.to_string())
     }
 
     fn is_time(&self, expr: &Expr) -> bool {
         match expr {
-            Expr::Part(Part::Time) | Expr::Literal(Value::Time(..)) => true,
+            Expr::Part(Part::Time) | Expr::Literal(Value::Time(..) | Value::Local(_)) => true,
             Expr::Call(Op::Function(function), _) => function.returns_time(),
-            Expr::Call(Op::FromLocal(_), _) => true,
+            Expr::Call(Op::AtZone(_) | Op::Cast(Cast { to: Type::Timestamp | Type::Instant, .. }), _) => true,
             Expr::Column(index) => {
                 let (aggregate, argument) = &self.aggregates[*index];
                 matches!(aggregate.kind, AggregateKind::Min | AggregateKind::Max) && self.is_time(argument)
@@ -261,8 +268,8 @@ impl<'a> Lowering<'a> {
         {
             return number(&format!("-{digits}"));
         }
-        let operands = vec![Expr::Literal(Value::Int(0)), self.lower(operand, scope)?];
-        self.call(Op::Arithmetic(Arithmetic::Subtract), operands)
+        let operands = vec![Expr::Literal(Value::Int(-1)), self.lower(operand, scope)?];
+        self.call(Op::Arithmetic(Arithmetic::Multiply), operands)
     }
 
     /// Flattens a chain of `and` or of `or`, which the parser nests to the left.
@@ -286,52 +293,45 @@ impl<'a> Lowering<'a> {
         b: &'a ast::Expr,
         scope: Scope,
     ) -> Result<Expr, String> {
-        let op = match (op, b) {
-            (Binary::Plus | Binary::Minus, ast::Expr::Interval(interval)) => {
-                return self.add_interval(a, if *op == Binary::Plus { 1 } else { -1 }, interval, scope);
-            }
-            (Binary::PGRegexMatch, _) => return self.regex(a, b, "", scope),
-            (Binary::PGRegexIMatch, _) => return self.regex(a, b, "(?i)", scope),
-            (Binary::PGRegexNotMatch, _) => {
+        let op = match op {
+            Binary::PGRegexMatch => return self.regex(a, b, "", scope),
+            Binary::PGRegexIMatch => return self.regex(a, b, "(?i)", scope),
+            Binary::PGRegexNotMatch => {
                 let matches = self.regex(a, b, "", scope)?;
                 return self.call(Op::Not, vec![matches]);
             }
             _ if let Some(how) = comparison(op) => Op::Compare(how),
-            (Binary::Plus, _) => return self.add_or_subtract(Arithmetic::Add, a, b, scope),
-            (Binary::Minus, _) => return self.add_or_subtract(Arithmetic::Subtract, a, b, scope),
-            (Binary::Multiply, _) => Op::Arithmetic(Arithmetic::Multiply),
-            (Binary::Divide, _) => Op::Arithmetic(Arithmetic::Divide),
-            (Binary::Modulo, _) => Op::Arithmetic(Arithmetic::Remainder),
-            (Binary::StringConcat, _) => Op::Function(&functions::JOIN),
-            (Binary::Arrow | Binary::LongArrow, _) => {
-                return Err(format!("the operator {op} is not supported: write a.b or a['b']"));
+            Binary::Plus => Op::Arithmetic(Arithmetic::Add),
+            Binary::Minus => Op::Arithmetic(Arithmetic::Subtract),
+            Binary::Custom(name) if name == "//" => Op::Arithmetic(Arithmetic::DivideWhole),
+            Binary::Multiply => Op::Arithmetic(Arithmetic::Multiply),
+            Binary::Divide => Op::Arithmetic(Arithmetic::Divide),
+            Binary::Modulo => Op::Arithmetic(Arithmetic::Remainder),
+            Binary::StringConcat => Op::Function(&functions::JOIN),
+            Binary::LongArrow => {
+                let operands = self.lower_all([a, b], scope)?;
+                return self.named("json_extract_string", operands);
             }
+            Binary::Arrow => return Err(ARROW.to_owned()),
             _ => return Err(unsupported(&format!("the operator {op}"))),
         };
         self.apply(op, &[a, b], scope)
     }
+}
 
-    fn regex(
-        &mut self,
-        text: &'a ast::Expr,
-        pattern: &'a ast::Expr,
-        flags: &str,
-        scope: Scope,
-    ) -> Result<Expr, String> {
-        let pattern = self.pattern(pattern, flags, scope)?;
-        self.apply(Op::Regex(pattern), &[text], scope)
+/// Refuses a comparison of `typeof` with a name in lower case, which could never be true.
+fn refuse_old_type_names(operands: &[Expr]) -> Result<(), String> {
+    let is_typeof =
+        |it: &Expr| matches!(it, Expr::Call(Op::Function(function), _) if function.names == ["typeof"]);
+    let is_lower =
+        |it: &Expr| matches!(it, Expr::Literal(Value::Text(name)) if name.contains(char::is_lowercase));
+    if operands.iter().any(is_typeof) && operands.iter().any(is_lower) {
+        return Err(
+            "typeof() gives names such as 'BIGINT', 'DOUBLE', 'VARCHAR', 'BOOLEAN', 'LIST' and 'STRUCT'"
+                .to_owned(),
+        );
     }
-
-    fn pattern(&mut self, pattern: &'a ast::Expr, flags: &str, scope: Scope) -> Result<Pattern, String> {
-        let Expr::Literal(Value::Text(pattern)) = self.lower(pattern, scope)? else {
-            return Err("a regular expression must be a string in single quotes".to_owned());
-        };
-        self.pattern_bytes += pattern.len();
-        if self.pattern_bytes > PATTERN_BYTES_MAX {
-            return Err(format!("the regular expressions are longer than {} KiB", PATTERN_BYTES_MAX >> 10));
-        }
-        self.patterns.compile(&format!("{flags}{pattern}")).map_err(|error| shorten(&error))
-    }
+    Ok(())
 }
 
 fn comparison(op: &Binary) -> Option<Comparison> {
@@ -356,7 +356,11 @@ fn literal(value: &ast::Value) -> Result<Expr, String> {
     }))
 }
 
+/// As in DuckDB, a literal is exact unless it has an exponent.
 fn number(digits: &str) -> Result<Expr, String> {
+    if let Some(exact) = Decimal::parse(digits).filter(|_| !digits.contains(['e', 'E'])) {
+        return Ok(Expr::Literal(exact.into()));
+    }
     match from_json::number(digits) {
         Value::Null => Err(format!("{} is not a number", shorten(digits))),
         number => Ok(Expr::Literal(number.into_owned())),

@@ -6,13 +6,14 @@ use model::clamp;
 use sqlparser::ast;
 
 use super::from;
+use super::hoist::Hoisting;
 use super::lower::{Lowering, Scope, refuse, unsupported};
 use super::syntax::shorten;
 use super::tokens::Source;
-use crate::Value;
 use crate::expr::arrays::UNNESTED;
 use crate::expr::{Expr, Op, Part, Path, Root};
-use crate::plan::{Grouping, Plan, SortKey, unique_name};
+use crate::plan::{Aggregate, AggregateKind, Check, Grouping, Plan, SortKey, unique_name};
+use crate::{Bounds, Value};
 
 const COLUMNS_MAX: usize = 256;
 /// Size up to which an expression is its column's name. Printing a larger one could recurse too deeply.
@@ -25,9 +26,12 @@ pub(super) fn plan(source: Source, query: &ast::Query, now_ms: i64) -> Result<Pl
     let select = select_of(query)?;
     let mut lowering = from::lowering(select, now_ms)?;
     let (items, columns, mut row) = select_list(select, &mut lowering)?;
-    let condition = select.selection.as_ref().map(|expr| lowering.lower(expr, Scope::record("where")));
+    let condition = select
+        .selection
+        .as_ref()
+        .map(|expr| lowering.lower(expr, Scope { has_aliases: true, ..Scope::record("where") }));
     let condition = condition.transpose()?;
-    let keys = group_keys(select, &items, &mut lowering)?;
+    let keys = group_keys(select, &items, &row, &mut lowering)?;
     let having = select.having.as_ref().map(|expr| lowering.lower(expr, Scope::RESULT)).transpose()?;
     let mut order = sort_keys(query, &items, &mut row, &mut lowering)?;
     let (offset, limit) = offset_and_limit(query, &mut lowering)?;
@@ -61,12 +65,17 @@ pub(super) fn plan(source: Source, query: &ast::Query, now_ms: i64) -> Result<Pl
         let outputs = outputs.collect::<Result<_, _>>()?;
         let (aggregates, mut inputs): (_, Vec<_>) = lowering.aggregates.into_iter().unzip();
         inputs.extend(keys);
-        (inputs, Some(Grouping { aggregates, having, outputs }))
+        (inputs, Some(Grouping { aggregates, having, outputs, checks: Vec::new() }))
     } else {
         (row, None)
     };
     let (Source { topic, is_latest }, fields) = (source, lowering.fields);
-    Ok(Plan {
+    // With `latest()`, a record at any offset, time or partition can supersede one that matches.
+    let bounds = condition.as_ref().filter(|_| !is_latest).map_or_default(Bounds::of);
+    Ok(complete(Plan {
+        bounds,
+        shadowed: lowering.shadowed,
+        checks: Vec::new(),
         topic,
         is_latest,
         fields,
@@ -80,7 +89,57 @@ pub(super) fn plan(source: Source, query: &ast::Query, now_ms: i64) -> Result<Pl
         order,
         offset,
         limit,
-    })
+    }))
+}
+
+/// Adds the checks of the values, and moves expressions out of the loops over arrays.
+fn complete(mut plan: Plan) -> Plan {
+    let check = |index: usize, expr: &Expr, is_ordered: bool| {
+        expr.is_untyped().then_some(Check { index, is_ordered, is_part: matches!(expr, Expr::Part(_)) })
+    };
+    let of_row = |index: usize| match plan.grouping.as_ref().map(|grouping| &grouping.outputs[index]) {
+        Some(Expr::Column(input)) => &plan.inputs[*input],
+        Some(output) => output,
+        None => &plan.inputs[index],
+    };
+    let sorted = plan.order.iter().filter(|key| !key.is_tie_breaker).map(|key| (key.index, true));
+    let distinct = (0..plan.columns.len()).filter(|_| plan.is_distinct).map(|index| (index, false));
+    plan.checks = sorted
+        .chain(distinct)
+        .filter_map(|(index, is_ordered)| check(index, of_row(index), is_ordered))
+        .collect();
+    let mut hoisting = Hoisting::default();
+    if let Some(grouping) = &mut plan.grouping {
+        for (index, input) in plan.inputs.iter().enumerate() {
+            let is_sort_key = |(offset, later): (usize, &Aggregate)| {
+                matches!(&later.kind, AggregateKind::Join { order, .. } if (1..=order.len()).contains(&offset)
+                    && !order[order.len() - offset].is_tie_breaker)
+            };
+            let is_ordered = match grouping.aggregates.get(index).map(|it| (&it.kind, it.is_distinct)) {
+                Some((
+                    AggregateKind::Min
+                    | AggregateKind::Max
+                    | AggregateKind::ArgMin
+                    | AggregateKind::ArgMax
+                    | AggregateKind::Quantile { .. },
+                    _,
+                )) => true,
+                Some((AggregateKind::Argument, _))
+                    if grouping.aggregates[index..].iter().enumerate().any(is_sort_key) =>
+                {
+                    true
+                }
+                None | Some((_, true)) => false,
+                Some(_) => continue,
+            };
+            grouping.checks.extend(check(index, input, is_ordered));
+        }
+        grouping.having.iter_mut().chain(&mut grouping.outputs).for_each(|expr| hoisting.apply(expr, false));
+    }
+    let is_repeated = plan.unnested.is_some();
+    plan.unnested.iter_mut().for_each(|array| hoisting.apply(array, false));
+    plan.condition.iter_mut().chain(&mut plan.inputs).for_each(|expr| hoisting.apply(expr, is_repeated));
+    plan
 }
 
 fn select_of(query: &ast::Query) -> Result<&ast::Select, String> {
@@ -208,14 +267,25 @@ fn lower_term<'a>(
 fn group_keys<'a>(
     select: &'a ast::Select,
     items: &[Item<'a>],
+    row: &[Expr],
     lowering: &mut Lowering<'a>,
 ) -> Result<Vec<Expr>, String> {
-    let ast::GroupByExpr::Expressions(terms, modifiers) = &select.group_by else {
-        return Err(unsupported("group by all"));
-    };
+    let (ast::GroupByExpr::Expressions(_, modifiers) | ast::GroupByExpr::All(modifiers)) = &select.group_by;
     refuse(&[(!modifiers.is_empty(), "rollup, cube or totals")])?;
+    let ast::GroupByExpr::Expressions(terms, _) = &select.group_by else {
+        let is_key = |expr: &&Expr| {
+            !matches!(expr, Expr::Literal(_)) && !expr.any(&|it| matches!(it, Expr::Column(_)))
+        };
+        return Ok(row.iter().filter(is_key).cloned().collect());
+    };
     let scope = Scope { has_aliases: true, ..Scope::record("group by") };
-    terms.iter().map(|term| lower_term(term, items, scope, lowering)).collect()
+    let key = |term: &'a ast::Expr| match term {
+        ast::Expr::Identifier(name) => {
+            lowering.check_group_key(&name.value).and_then(|()| lowering.lower(term, scope))
+        }
+        _ => lower_term(term, items, scope, lowering),
+    };
+    terms.iter().map(key).collect()
 }
 
 /// Returns the keys of `order by`, and appends those to `row` that it lacks.
@@ -228,17 +298,27 @@ fn sort_keys<'a>(
     let Some(ast::OrderBy { kind, interpolate }) = &query.order_by else { return Ok(Vec::new()) };
     let ast::OrderByKind::Expressions(terms) = kind else { return Err(unsupported("order by all")) };
     let mut keys = Vec::new();
-    for ast::OrderByExpr { expr, options: ast::OrderByOptions { sort, nulls_first }, with_fill } in terms {
-        refuse(&[
-            (with_fill.is_some() || interpolate.is_some(), "with fill"),
-            (matches!(sort, Some(ast::OrderBySort::Using(_))), "order by with using"),
-        ])?;
-        let index = index_in(row, lower_term(expr, items, Scope::RESULT, lowering)?);
-        let is_descending = matches!(sort, Some(ast::OrderBySort::Desc));
-        let nulls_first = nulls_first.unwrap_or(!is_descending);
-        keys.push(SortKey { index, is_descending, nulls_first, is_tie_breaker: false });
+    refuse(&[(interpolate.is_some(), "with fill")])?;
+    for term in terms {
+        let index = index_in(row, lower_term(&term.expr, items, Scope::RESULT, lowering)?);
+        keys.push(sort_key(term, index)?);
     }
     Ok(keys)
+}
+
+pub(super) fn sort_key(term: &ast::OrderByExpr, index: usize) -> Result<SortKey, String> {
+    let ast::OrderByExpr { expr: _, options: ast::OrderByOptions { sort, nulls_first }, with_fill } = term;
+    refuse(&[
+        (with_fill.is_some(), "with fill"),
+        (matches!(sort, Some(ast::OrderBySort::Using(_))), "order by with using"),
+    ])?;
+    let is_descending = matches!(sort, Some(ast::OrderBySort::Desc));
+    Ok(SortKey {
+        index,
+        is_descending,
+        nulls_first: nulls_first.unwrap_or(!is_descending),
+        is_tie_breaker: false,
+    })
 }
 
 fn index_in(row: &mut Vec<Expr>, expr: Expr) -> usize {
@@ -291,7 +371,7 @@ fn of_group(expr: Expr, keys: &[Expr], lowering: &Lowering<'_>) -> Result<Expr, 
             });
             if let Some((at, rest)) = within {
                 return Ok(Expr::Call(
-                    Op::Path(rest.to_vec()),
+                    Op::Path(rest.to_vec(), None),
                     vec![Expr::Column(lowering.aggregates.len() + at)],
                 ));
             }

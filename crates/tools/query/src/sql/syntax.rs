@@ -3,7 +3,7 @@
 use std::cell::Cell;
 
 use sqlparser::ast;
-use sqlparser::dialect::Dialect;
+use sqlparser::dialect::{Dialect, Precedence};
 use sqlparser::parser::{Parser, ParserError};
 use sqlparser::tokenizer::{Token, Tokenizer};
 
@@ -80,6 +80,16 @@ impl Dialect for TopicDialect {
 
     fn allow_extract_custom(&self) -> bool {
         true
+    }
+
+    fn get_next_precedence(&self, parser: &Parser<'_>) -> Option<Result<u8, ParserError>> {
+        let precedence = match &parser.peek_token_ref().token {
+            // `'a' || 1 + 2` adds first.
+            Token::StringConcat => Precedence::PgOther,
+            Token::CustomBinaryOperator(_) => Precedence::MulDivModOp,
+            _ => return None,
+        };
+        Some(Ok(self.prec_value(precedence)))
     }
 
     fn parse_prefix(&self, _: &mut Parser<'_>) -> Option<Result<ast::Expr, ParserError>> {

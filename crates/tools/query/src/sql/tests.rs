@@ -1,8 +1,7 @@
 //! Runs statements over records in memory.
 
+mod exactness;
 mod limits;
-mod random;
-mod sqlite;
 mod typed;
 
 use bytes::Bytes;
@@ -68,6 +67,15 @@ fn check_expressions(record: &Record, cases: &[(&str, &str)]) {
     }
 }
 
+/// Checks that each statement fails, before or while it runs, with an error that contains the text.
+fn check_errors(records: &[Record], cases: &[(&str, &str)]) {
+    for (text, expected) in cases {
+        let run = |query| execute(&query, records, usize::MAX).map_err(|error| error.to_string());
+        let error = Query::parse(text, NOW).and_then(run).expect_err(text);
+        assert!(error.contains(expected), "{text}: {error}");
+    }
+}
+
 #[test]
 fn unnest_makes_a_row_of_each_element() {
     let all = records([
@@ -115,36 +123,38 @@ fn the_envelope_of_connect_gives_its_payload_types() {
 #[test]
 fn columns_come_from_the_value_and_from_the_record() {
     let value = r#" {"user": {"order": [7, {"id": "a\"b"}]}, "value": 1, "value": 2, "a-b": true, "@t": "\ud83d!",
-        "id": 18446744073709551615, "price": "12.50", "text": "{\"n\": 3}", "_key": "own", "interval": 5} "#;
+        "id": 18446744073709551615, "price": "12.50", "text": "{\"n\": 3}", "_key": "own", "interval": 5, "x": null} "#;
     let headers = [("trace-id", Some("old")), ("trace-id", Some("1e5")), ("none", None)];
     let headers = headers.map(|(name, value)| (name.into(), value.map(Bytes::from))).into();
     let record = Record { headers, ..record(2, 41, NOW, Some("1.10"), Some(value)) };
     check_expressions(
         &record,
         &[
-            ("user.order[0], user['order'][1].id, user.order[2], user.x.y", "7 a\"b null null"),
-            ("value, \"a-b\", `a-b`, interval + 1, VALUE", "2 true true 6 null"),
+            ("user.order[0], user['order'][1].id, user.order[2]", "7 a\"b null"),
+            ("value, \"a-b\", `a-b`, interval + 1", "2 true true 6"),
             ("substr(@t, -1)", "!"),
             ("id, id = 18446744073709551615, id = 18446744073709551614", "18446744073709551615 true false"),
             ("price > 9, price * 2, price = '12.5'", "true 25.0 false"),
-            ("@t = 1, @t <> 1, @t > 1, @t + 1", "false true null null"),
             ("json(text).n, array_length(user.order), contains(user.order, 7)", "3 2 true"),
             ("_key, _key = 1.1, _value._key, _topic, _partition, _OFFSET", "1.10 true own t 2 41"),
             ("_headers['trace-id'], _headers.none, contains(_headers, 'none')", "1e5 null true"),
             ("_headers", r#"{"trace-id":"old","trace-id":"1e5","none":null}"#),
-            ("typeof(user), typeof(id), typeof(_time), typeof(x)", "object integer timestamp null"),
+            (
+                "typeof(user), typeof(id), typeof(_time), typeof(x)",
+                "STRUCT HUGEINT TIMESTAMP WITH TIME ZONE NULL",
+            ),
             (
                 "'ÄB' ilike 'ä_', 'a%' like 'A!%' escape '!', price ~ '^\\d+\\.', price not regexp 'x'",
                 "true true true true",
             ),
             ("split_part('a-b', '-', 2), concat('a', x, 1), 'a' || x, upper('ä')", "b a1 null Ä"),
             (
-                "'true'::boolean, 'x'::integer, floor(-1.5), ceil(2), sqrt(-1), pow(2, 3)",
-                "true null -2.0 2 null 8.0",
+                "'true'::boolean, try_cast('x' as integer), floor(-1.5), ceil(2), sqrt(-1), pow(2, 3)",
+                "true null -2 2 NaN 8.0",
             ),
             (
                 "-9223372036854775808, 9223372036854775807 + 1, 7 / 2, 1 / 0",
-                "-9223372036854775808 9.223372036854776e18 3 null",
+                "-9223372036854775808 9223372036854775808 3.5 inf",
             ),
         ],
     );
@@ -159,15 +169,16 @@ fn values_that_are_not_objects_have_no_fields() {
         ..record(0, 5, -1, Some(r#""k""#), None)
     });
     all.push(record(0, 6, 6, Some(r#"{"id": 9}"#), None));
-    assert_eq!(run("select count(*), count(a), count(_value), count(_time) from t", &all), "7 2 6 6");
+    assert_eq!(run("select count(*), count(_value), count(_time) from t", &all), "7 6 6");
+    assert_eq!(run("select count(*), count(a) from t", &all), "4 2");
     assert_eq!(
         run("select _key, _key.id, _value from t where _offset > 4", &all),
         r#"k null FF00, {"id": 9} 9 null"#
     );
-    let query = parse("select _offset, *, a from t where _offset in (0, 3, 4)");
+    let query = parse("select _offset, *, _partition as a from t where _offset in (0, 3, 4)");
     let table = query.table(execute(&query, &all, usize::MAX).unwrap());
     assert_eq!(table.columns, ["_offset", "_value", "a_2", "b", "c", "a"]);
-    assert_eq!(lines(&table.rows), "0 plain null null null null, 3 null 1 2 null 1, 4 null 4 null 3 4");
+    assert_eq!(lines(&table.rows), "0 plain null null null 0, 3 null 1 2 null 0, 4 null 4 null 3 0");
 }
 
 #[test]
@@ -180,12 +191,12 @@ fn a_duration_of_some_weeks_is_not_taken_for_unix_seconds() {
             ("now() - 30 * interval '1 day'", month_ago),
             ("_time - days * interval '1 day'", month_ago),
             ("_time - (interval '30 days')", month_ago),
-            ("_time - 30 * 86400000", month_ago),
+            ("_time - 30 * 86400000 * interval '1 millisecond'", month_ago),
             ("s - days * interval '1 day'", "2026-06-01T12:00:30.000Z"),
-            ("interval '30 days' + interval '1 day'", "2678400000"),
-            ("(_time - at) - interval '1 day' - interval '1 day'", "2419200000"),
+            ("interval '30 days' + interval '1 day'", "31 days"),
+            ("(_time - at) - interval '1 day' - interval '1 day'", "28 days"),
             ("s - 30 + interval '1 day'", "2026-07-02T12:00:00.000Z"),
-            ("_time - s, s - 1782907200", "250 30"),
+            ("_time - s::timestamptz, s - 1782907200", "00:00:00.25 30"),
         ],
     );
 }
@@ -200,9 +211,9 @@ fn times_are_computed_in_utc() {
                 "_time + interval 2 days, _time - interval '250ms'",
                 "2026-07-03T12:00:30.250Z 2026-07-01T12:00:30.000Z",
             ),
-            ("timestamp '2024-03-31' - interval '1' month", "2024-02-29T00:00:00.000Z"),
+            ("timestamp '2024-03-31' - interval '1' month", "2024-02-29T00:00:00.000"),
             ("at + interval '1 hour'", "2026-02-01T02:00:00.000Z"),
-            ("now() - at > interval '100 days', at < now(), _time - date(_time)", "true true 43230250"),
+            ("now() - at > interval '100 days', at < now(), _time - date(_time)", "true true 12:00:30.25"),
             (
                 "_time > '5m ago', _time = 1782907230250, _time between '2026-07-01' and '2026-07-02'",
                 "true true true",
@@ -215,20 +226,23 @@ fn times_are_computed_in_utc() {
                 "time_bucket('20s', _time), time_bucket(interval '1 year', _time)",
                 "2026-07-01T12:00:20.000Z 2026-01-01T00:00:00.000Z",
             ),
-            ("extract(dow from _time), date_part('hour', at), extract(epoch from _time)", "3 1 1782907230"),
             (
-                "to_timestamp(s), cast(s as timestamp), epoch_ms(current_date)",
-                "1970-01-02T00:00:00.000Z 1970-01-01T00:01:26.400Z 1782864000000",
+                "extract(dow from _time), date_part('hour', at), extract(epoch from _time)",
+                "3 1 1782907230.25",
             ),
             (
-                "date_trunc('month', 9223372036854775807), time_bucket('1w', -9223372036854775808)",
-                "2262-04-01T00:00:00.000Z 1677-09-20T00:00:00.000Z",
+                "to_timestamp(s), epoch_ms(s), epoch_ms(current_date)",
+                "1970-01-02T00:00:00.000Z 1970-01-01T00:01:26.400 1782864000000",
+            ),
+            (
+                "date_trunc('month', 9223372036854775807), time_bucket('7 hours', _time)",
+                "2262-04-01T00:00:00.000Z 2026-07-01T08:00:00.000Z",
             ),
             (
                 "year(1782907230), year(1782907230.5), year(1782907230250000), year(1782907230250000000)",
                 "2026 2026 2026 2026",
             ),
-            ("_time > 1782907230, _time < 1782907231, _time - 1782907230000", "true true 250"),
+            ("_time > 1782907230, _time < 1782907231, epoch_ms(_time) - 1782907230000", "true true 250"),
         ],
     );
 }
@@ -257,7 +271,7 @@ fn topic_names_need_no_quotes() {
 fn aliases_and_names_follow_the_select_list() {
     let all = records([r#"{"s": "A", "n": 1}"#, r#"{"s": "a", "n": 2}"#, r#"{"s": "b", "n": 9}"#]);
     for (text, expected) in [
-        ("select lower(s) as s, sum(n) as n from t group by s having n < 5", "a 3"),
+        ("select lower(s) as s, sum(n) as n from t group by 1 having n < 5", "a 3"),
         ("select lower(s) as s, sum(n) as n from t group by lower(s) order by -sum(n)", "b 9, a 3"),
         ("select n * 10 as n from t where n < 5 order by n desc", "20, 10"),
         ("select count(*) filter (where n > 1), count(distinct lower(s)) from t", "2 2"),
@@ -318,20 +332,17 @@ fn conditions_become_bounds() {
 #[test]
 fn an_execution_reports_its_state() {
     let all = records([r#"{"a": 1}"#; 3]);
-    let mut first = parse("select * from t where b is null and offset is null limit 1 offset 1").execute(0);
+    let mut first = parse("select * from t where a = 1 limit 1 offset 1").execute(0);
     assert!(first.push(&all[0]).unwrap().is_empty() && !first.is_done());
     assert_eq!(first.push(&all[1]).unwrap()[0].record.as_deref(), Some(&all[1]));
     assert!(first.is_done() && first.push(&all[2]).unwrap().is_empty());
-    assert!(
-        matches!(&first.warnings()[..], [b, offset] if b.contains("\"b\"") && offset.contains("_offset"))
-    );
 
     let mut sum = parse("select sum(a) from t").execute(usize::MAX);
     for (record, expected) in all.iter().zip(1..) {
         sum.push(record).unwrap();
         assert_eq!(sum.snapshot().unwrap()[0].cells, [Value::Int(expected)]);
     }
-    assert!(sum.warnings().is_empty());
+    assert!(sum.omitted().is_none());
 }
 
 #[test]
@@ -339,8 +350,7 @@ fn sums_neither_wrap_nor_drift() {
     assert_eq!(run("select sum(_value) from t", &records(["0.1"; 1_000])), "100.0");
     let large = records(["9223372036854775807", "1", "-2"]);
     assert_eq!(run("select sum(_value) from t", &large), "9223372036854775806");
-    let error = execute(&parse("select sum(_value) from t"), &large[..2], usize::MAX).unwrap_err();
-    assert!(error.to_string().contains("integer overflow"), "{error}");
+    assert_eq!(run("select sum(_value) from t", &large[..2]), "9223372036854775808");
 }
 
 #[test]
@@ -369,7 +379,6 @@ fn errors_name_the_mistake_or_the_unsupported_feature() {
         ("select a from t for update", "(for)"),
         ("select a from t order by a collate nocase", "(collate)"),
         ("select _time at time zone 'Mars/Olympus' from t", "not a time zone"),
-        ("select a::timestamp at time zone 'CET' from t", "ambiguous"),
         ("select unnest(a), unnest(b) from t", "a second array"),
         ("select unnest(a) from latest(t)", "unnest with latest()"),
         ("select unnest(a), count(*) from t", "must be in group by"),
@@ -382,7 +391,7 @@ fn errors_name_the_mistake_or_the_unsupported_feature() {
         ("select lower(distinct a) from t", "outside an aggregate"),
         ("select a->'b' from t", "write a.b"),
         ("select a & 1 from t", "the operator &"),
-        ("select cast(a as decimal(9, 2)) from t", "the type decimal"),
+        ("select cast(a as decimal(39, 2)) from t", "up to 38 digits"),
         ("select cuont(*) from t", "did you mean count()"),
         ("select substr(a) from t", "does not take 1 argument"),
         ("select a, count(*) from t", "a must be in group by"),
@@ -417,40 +426,6 @@ fn text_is_compared_exactly_with_an_integer_beyond_i64() {
             ("id > '7'", "true"),
         ],
     );
-}
-
-#[test]
-fn values_that_are_left_out_of_a_result_are_reported() {
-    let all =
-        records([r#"{"n": 10, "x": NaN, "s": "9", "o": {"a": 1}}"#, r#"{"n": "ten", "x": 1, "s": "10"}"#]);
-    for (text, result, warning) in [
-        ("select count(*), count(n), 1 / 0, nullif(max(o.a), 1) from t", "2 2 null null", ""),
-        ("select sum(n) from t", "10", "values in 1 record (first: t-0@1) were read as null"),
-        ("select abs(n) from t", "10, null", "values in 1 record (first: t-0@1) were read as null"),
-        ("select sum(x) from t", "1", "NaN in 1 record"),
-        ("select max(s) from t", "9", "text in 2 records (first: t-0@0) looks like numbers"),
-        ("select s from t where s > '8'", "9", "text in 1 record (first: t-0@1) looks like numbers"),
-        ("select s from t group by s order by s", "10, 9", "text in some groups looks like numbers"),
-        ("select s from t order by _partition, s", "10, 9", "text in 2 records"),
-        ("select s from latest(t) group by s order by 1", "10, 9", "text in some groups looks like numbers"),
-        ("select greatest(s, '8') from t", "9, 8", "text in 1 record (first: t-0@1) looks like numbers"),
-        ("select least(s, '8') from t", "8, 10", "text in 1 record (first: t-0@1) looks like numbers"),
-        ("select greatest(s, 9.5) from t", "9.5, 10", ""),
-        ("select count(*) from t group by s", "1, 1", ""),
-        ("select count(*) from t where o.b = 1", "0", "has the field \"o.b\""),
-        ("select count(*) from t having max(n) > 1", "", "values in some groups could not be compared"),
-        ("select o.a from t group by o", "null, 1", ""),
-    ] {
-        let mut execution = parse(text).execute(usize::MAX);
-        all.iter().for_each(|record| drop(execution.push(record)));
-        execution.finish().unwrap();
-        let warnings = execution.warnings().concat();
-        assert!(
-            warnings.contains(warning) && warnings.is_empty() == warning.is_empty(),
-            "{text}: {warnings}"
-        );
-        assert_eq!(run(text, &all), result, "{text}");
-    }
 }
 
 #[test]

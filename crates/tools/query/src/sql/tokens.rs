@@ -11,7 +11,7 @@ const TOKENS_MAX: usize = 16_384;
 
 const KEYWORDS: &str = "select distinct all on as from where group by having order asc desc nulls first last limit \
     offset and or not is null true false in between like ilike escape regexp rlike case when then else end cast \
-    try_cast extract filter interval timestamp date double precision current_timestamp current_date millisecond \
+    try_cast extract filter interval timestamp timestamptz date double precision current_timestamp current_date millisecond \
     milliseconds second seconds minute minutes hour hours day days week weeks month months quarter year years";
 
 /// Words that explain a syntax error near them, and the features that they stand for.
@@ -87,11 +87,18 @@ pub(super) fn prepare(
     Ok((source?, tokens))
 }
 
-/// Replaces `cross join unnest` with `, unnest`, and `lambda x:` with `x ->`.
+/// Replaces `cross join unnest` with `, unnest`, `lambda x:` with `x ->`, and two slashes with one operator.
 fn normalize(tokens: &mut Vec<TokenWithSpan>) {
     for at in (0..tokens.len()).rev() {
         if are_words(tokens, at, &["cross", "join", "unnest"]) {
             tokens[at + 1].token = Token::Comma;
+            tokens.remove(at);
+        } else if let [first, second, ..] = &mut tokens[at..]
+            && first.token == Token::Div
+            && second.token == Token::Div
+            && first.span.end == second.span.start
+        {
+            second.token = Token::CustomBinaryOperator("//".to_owned());
             tokens.remove(at);
         } else if is_word(tokens, at, "lambda")
             && tokens.get(at + 2).is_some_and(|it| it.token == Token::Colon)

@@ -1,7 +1,9 @@
 //! Converts JSON text to values.
 
-use super::{Value, decimal};
-use crate::json::{checked, unescape};
+use values::decimal;
+use values::json::{checked, unescape};
+
+use super::Value;
 
 /// Digits that every float keeps.
 const FLOAT_DIGITS: usize = 15;
@@ -43,7 +45,7 @@ mod tests {
     use rand::{RngExt as _, SeedableRng as _};
 
     use super::*;
-    use crate::json::{for_each_field, write_compact};
+    use values::json::{for_each_field, write_compact};
 
     #[test]
     fn damaged_documents_are_read_as_serde_json_reads_them() {

@@ -6,7 +6,7 @@ use query::Filter;
 
 use super::format::Format;
 use super::stdout::Stdout;
-use crate::decoding::{Row, Schemas};
+use crate::decoding::{Row, Schemas, unreadable};
 use crate::ui::Failure;
 
 /// What happened to a record.
@@ -22,6 +22,8 @@ pub(super) enum Fate {
 pub(super) struct Printer<'a> {
     pub(super) schemas: Schemas,
     pub(super) filter: Option<&'a Filter>,
+    /// Whether the first record for which the filter cannot be evaluated is still to be reported at once.
+    pub(super) reports_omission: bool,
     pub(super) format: Format,
     pub(super) stdout: Stdout,
     /// Number of records that may still be printed. Zero after the reader has closed the pipe.
@@ -54,6 +56,10 @@ impl Printer<'_> {
                     }
                 };
                 note(&row.record, fate);
+            }
+            if let Some(omitted) = self.filter.filter(|_| self.reports_omission).and_then(Filter::omitted) {
+                self.reports_omission = false;
+                unreadable(omitted).print_stderr();
             }
             if !self.write(out).await? {
                 return Ok(false);

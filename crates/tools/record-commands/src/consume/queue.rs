@@ -25,7 +25,7 @@ const LAG_TIMEOUT: Duration = Duration::from_secs(1);
 #[derive(Args, Debug)]
 pub(super) struct QueueArgs {
     /// Consume as a member of this share group (a queue), and acknowledge what is printed
-    #[arg(long, value_name = "GROUP", conflicts_with_all = ["group", "from", "to", "tail", "committed"])]
+    #[arg(long, value_name = "GROUP", conflicts_with_all = ["group", "from", "to", "tail", "committed", "uncommitted"])]
     pub(super) share_group: Option<String>,
     /// How to acknowledge printed records [default: accept]
     #[arg(long, value_enum, value_name = "TYPE", requires = "share_group")]

@@ -8,6 +8,7 @@ use client::{
     Cluster, GroupConsumer, GroupOptions, ReaderOptions, Record, Seek, Subscription, Unavailable, now_ms,
 };
 use model::ErrorCode;
+use query::Filter;
 use tokio::time::Instant;
 
 use super::ConsumeArgs;
@@ -34,6 +35,8 @@ pub(super) struct Source {
     is_quiet: bool,
     /// Problems that did not stop the command, but make it fail in the end.
     failures: Vec<Failure>,
+    /// The records that an open transaction hides from a read that does not follow.
+    pub(super) hidden: Option<Failure>,
 }
 
 enum Kind {
@@ -56,7 +59,13 @@ impl Source {
     ) -> Result<Self, Failure> {
         let layout = resolve(cluster, args, &selection).await?;
         let mut warnings = check_topics(args, &selection, &layout)?;
-        let options = ReaderOptions { committed_only: args.committed, ..ReaderOptions::default() };
+        let options =
+            ReaderOptions { committed_only: !args.isolation.uncommitted, ..ReaderOptions::default() };
+        let bounds = args.filter.as_ref().map_or_default(Filter::bounds);
+        let is_bounded = !args.follow && args.queue.share_group.is_none();
+        let partitions = layout.partitions().filter(|(_, index)| is_bounded && bounds.has_partition(*index));
+        let end = if let Some(Position::Offset(offset)) = args.to { offset } else { i64::MAX };
+        let hidden = Box::pin(args.isolation.hidden(cluster, partitions, end.min(bounds.offsets.end))).await;
         let mut failed = Vec::new();
         let kind = if let Some(group) = &args.queue.share_group {
             Kind::Queue(Box::new(Queue::join(cluster, group, &args.queue, &layout)))
@@ -91,7 +100,7 @@ impl Source {
             args.follow.then(|| Watcher::start(Arc::clone(cluster), Arc::clone(&selection), &layout));
         let (cluster, outages, is_quiet) = (Arc::clone(cluster), OutageLog::default(), args.common.quiet);
         warnings.iter().for_each(|warning| warn(is_quiet, warning));
-        Ok(Self { cluster, kind, selection, layout, watcher, outages, is_quiet, failures: failed })
+        Ok(Self { cluster, kind, selection, layout, watcher, outages, is_quiet, failures: failed, hidden })
     }
 
     /// Returns the next records, possibly none, or `None` at the end. `left` is the number that may still be printed.

@@ -9,7 +9,7 @@ use tokio::time::Instant;
 
 use super::printer::Printer;
 use crate::consume::stdout::Stdout;
-use crate::decoding::Schemas;
+use crate::decoding::{Schemas, unreadable};
 use crate::ui::{Failure, Outcome, Output, Progress, clear_screen, escape, print_stderr};
 use crate::unavailable::{OutageLog, failures};
 
@@ -25,6 +25,7 @@ pub(super) struct Options {
     pub(super) follows: bool,
     pub(super) is_quiet: bool,
     pub(super) has_stats: bool,
+    pub(super) skips_unreadable: bool,
 }
 
 pub(super) struct Run {
@@ -37,6 +38,7 @@ pub(super) struct Run {
     bytes: u64,
     /// The value of `records` at the last refresh.
     records_shown: Option<u64>,
+    has_reported_omission: bool,
 }
 
 /// Collects rows, and writes them to stdout.
@@ -77,6 +79,7 @@ impl Run {
             records: 0,
             bytes: 0,
             records_shown: None,
+            has_reported_omission: false,
         })
     }
 
@@ -104,7 +107,17 @@ impl Run {
         Ok(())
     }
 
-    fn is_done(&self) -> bool {
+    /// Returns the records that the result lacks, unless the user has accepted that.
+    fn omission(&self) -> Option<Failure> {
+        self.execution.omitted().filter(|_| !self.pages.options.skips_unreadable).map(unreadable)
+    }
+
+    /// Returns the outcome of a query that follows, and was interrupted.
+    pub(super) fn stopped(&self) -> Outcome {
+        Outcome::written().unhealthy_if(self.omission().inspect(Failure::print_stderr).is_some())
+    }
+
+    pub(super) fn is_done(&self) -> bool {
         self.execution.is_done() || self.pages.is_closed
     }
 
@@ -133,6 +146,10 @@ impl Run {
     /// Prints the current result of a query that follows.
     async fn refresh(&mut self, scan: &Scan) -> Result<(), Failure> {
         let is_first = self.records_shown.replace(self.records).is_none();
+        if is_first {
+            self.execution.check_fields().map_err(failure)?;
+        }
+        let omission = self.omission();
         let pages = &mut self.pages;
         let is_table = matches!(pages.options.output, Output::Table | Output::Wide);
         let clears = is_table && pages.is_terminal && !pages.query.is_streaming();
@@ -142,33 +159,42 @@ impl Run {
             if !is_first && !clears {
                 pages.write(pages.printer.separator().to_owned()).await?;
             }
-            pages.end(rows, &failures(&scan.unavailable().collect::<Vec<_>>())).await?;
+            let mut problems = failures(&scan.unavailable().collect::<Vec<_>>());
+            problems.extend(omission.clone());
+            pages.end(rows, &problems).await?;
         }
         if clears {
             self.outages = OutageLog::default();
         }
-        if is_first || clears {
-            self.execution.warnings().iter().for_each(|warning| pages.say(&format!("warning: {warning}")));
+        if let Some(omission) = omission.filter(|_| clears || !self.has_reported_omission) {
+            self.has_reported_omission = true;
+            omission.print_stderr();
         }
         Ok(())
     }
 
-    /// Prints the rest of the result, given the outcome of [`Self::read`].
-    pub(super) async fn finish(self, scan: &Scan, read: Result<(), Failure>) -> Result<Outcome, Failure> {
+    /// Prints the rest of the result, given the outcome of [`Self::read`] and the records that a transaction has hidden.
+    pub(super) async fn finish(
+        self,
+        scan: &Scan,
+        read: Result<(), Failure>,
+        hidden: Option<Failure>,
+    ) -> Result<Outcome, Failure> {
         // Once `limit` is reached, the result needs no other partition.
         let unavailable: Vec<_> = scan.unavailable().filter(|_| !self.is_done()).collect();
+        let omission = self.omission();
         let Self { mut execution, mut pages, records, bytes, started, .. } = self;
         let mut problems = failures(&unavailable);
+        problems.extend(omission.into_iter().chain(hidden));
         let rows = match read.and_then(|()| execution.finish().map_err(failure)) {
             Ok(rows) => rows,
-            Err(failure) if pages.rows.is_empty() && !pages.printer.has_begun() => return Err(failure),
+            Err(failure) if !pages.printer.has_begun() => return Err(failure),
             Err(failure) => {
                 problems.push(failure);
                 Vec::new()
             }
         };
         pages.end(rows, &problems).await?;
-        execution.warnings().iter().for_each(|warning| pages.say(&format!("warning: {warning}")));
         if pages.options.has_stats {
             let seconds = started.elapsed().as_secs_f64();
             print_stderr(&format!("read {} records ({}) in {seconds:.2} s", count(records), size(bytes)));

@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use client::text::plural;
+use model::clamp;
 use serde_json::{Value, json};
 use supervisor::Task;
 use tokio::sync::mpsc;
@@ -92,7 +94,11 @@ impl Job {
                 Step::Message(message) => self.sink.push(&message, &mut self.walk.missing)?,
                 Step::Pause => compute::pace().await,
                 Step::End => {
-                    self.sink.finish()?;
+                    let hidden = clamp::limit(self.walk.progress.offsets_uncommitted);
+                    if hidden > 0 && !self.sink.is_done() {
+                        self.walk.missing.add(plural(hidden, "offset"), "hidden by an open transaction");
+                    }
+                    self.sink.finish(&mut self.walk.missing)?;
                     is_scanning = false;
                 }
             }

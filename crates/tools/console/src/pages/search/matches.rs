@@ -49,6 +49,10 @@ impl Sink for MatchList {
         Ok(())
     }
 
+    fn finish(&mut self, missing: &mut Missing) -> Result<(), Failure> {
+        self.filter.finish(missing)
+    }
+
     fn is_full(&self) -> bool {
         // Rows take several times more memory than their JSON text.
         self.waiting_bytes >= 16 * UPDATE_BYTES
@@ -57,7 +61,6 @@ impl Sink for MatchList {
     fn take(&mut self, update: &mut Value) {
         self.waiting_bytes = 0;
         update["messages"] = self.listed.values_mut().filter_map(Option::take).map(|(row, _)| row).collect();
-        update["warnings"] = self.filter.warnings().into();
         update["matched"] = self.matched.into();
     }
 }
@@ -86,6 +89,10 @@ impl Sink for MatchExport {
             }
         }
         Ok(())
+    }
+
+    fn finish(&mut self, missing: &mut Missing) -> Result<(), Failure> {
+        self.filter.finish(missing)
     }
 
     fn is_full(&self) -> bool {

@@ -19,10 +19,8 @@ pub(super) trait Sink: Send {
         false
     }
 
-    /// Is called once, after the last message.
-    fn finish(&mut self) -> Result<(), Failure> {
-        Ok(())
-    }
+    /// Is called once, after the last message. Adds what the result lacks to `missing`.
+    fn finish(&mut self, missing: &mut Missing) -> Result<(), Failure>;
 
     /// Returns whether the output buffer is full. If so, call [`Self::take`] next.
     fn is_full(&self) -> bool;

@@ -8,7 +8,7 @@ import { gaps, notice } from '/assets/parts.js';
 /**
  * An event of a search. Its counts are totals so far.
  * @typedef {{ state: 'running' | 'finished' | 'failed' | 'stopped', error?: string, scanned: number, matched: number, bytes: number,
- *   offsets_done: number, offsets_total: number, offsets_uncommitted?: number, missing: { what: string, why: string }[], messages?: any[], table?: any, warnings?: string[], data?: string }} Update
+ *   offsets_done: number, offsets_total: number, offsets_uncommitted?: number, missing: { what: string, why: string }[], messages?: any[], table?: any, data?: string }} Update
  */
 
 /**

@@ -22,15 +22,13 @@ const ROWS_AT_ONCE = 100;
  * @param {import('/assets/messages/list.js').MessageList} list
  */
 export function findMessages(plan, path, leaving, list) {
-  const warnings = el('div');
   const { node } = runSearch(path, leaving, (update) => {
-    if (update.state !== 'running') warnings.replaceChildren(...(update.warnings ?? []).map((warning) => notice('warning', text(warning))));
     if (update.messages?.length) list.merge(update.messages, plan.newest_first, plan.limit);
     if (update.state === 'finished' && update.matched === 0) list.setEmpty(empty(update.missing.length ? 'No match in the messages that could be read.' : 'No message matches.'));
     const rest = update.matched > plan.limit ? ` The ${plan.newest_first ? 'newest' : 'oldest'} ${count(plan.limit)} are listed; export to get all.` : '';
     return `${plural(update.matched, 'match', 'matches')}.${rest}`;
   });
-  return el('div', null, node, warnings);
+  return node;
 }
 
 /**
@@ -48,7 +46,7 @@ export function runQuery(plan, path, leaving) {
       result.replaceChildren(listed ? resultTable(plan.topic, update.table) : '');
     }
     if (update.state === 'finished' && listed === 0) result.replaceChildren(empty('The query returned no rows.'));
-    result.prepend(...(update.warnings ?? []).map((warning) => notice('warning', text(warning))));
+    if (update.state === 'failed') result.replaceChildren();
     const isComplete = update.state === 'finished' && update.missing.length === 0;
     const rest = update.matched > listed ? ` The first ${count(listed)} are listed; export to get all.` : '';
     return `${plural(update.matched, 'row')}${isComplete ? '' : ', from a part of the topic'}.${rest}`;

@@ -5,7 +5,8 @@ use sqlparser::ast;
 
 use super::{DEPTH_MAX, Lowering, Scope, unsupported};
 use crate::Value;
-use crate::expr::{Expr, Op, Part, Step};
+use crate::expr::{Expr, Op, Part, Path, Root, Step};
+use crate::plan::ambiguous_alias;
 
 impl<'a> Lowering<'a> {
     /// Lowers a column, or any expression that is followed by `.name`, `['name']` or `[index]`.
@@ -36,7 +37,7 @@ impl<'a> Lowering<'a> {
             [] => return Err(unsupported("an empty name")),
         };
         match Expr::path(root, rest, &mut self.fields) {
-            Expr::Call(op @ Op::Path(_), operands) => self.call(op, operands),
+            Expr::Call(op @ Op::Path(..), operands) => self.call(op, operands),
             path => Ok(path),
         }
     }
@@ -55,6 +56,28 @@ impl<'a> Lowering<'a> {
         }
     }
 
+    /// Returns whether the statement has used the name as a field.
+    fn is_field(&self, name: &str) -> bool {
+        self.fields
+            .0
+            .iter()
+            .enumerate()
+            .any(|(index, path)| path.starts_with(name) && !self.shadowed.contains(&index))
+    }
+
+    /// Refuses `select lower(city) as city … group by city`, in which DuckDB would group by the field.
+    pub(in crate::sql) fn check_group_key(&self, name: &str) -> Result<(), String> {
+        let is_computed = |alias: &&super::Alias<'_>| {
+            alias.name == name
+                && !alias.has_aggregate
+                && !matches!(alias.expr, ast::Expr::Identifier(it) if it.value == name)
+        };
+        match self.aliases.iter().find(is_computed) {
+            Some(_) if self.is_field(name) => Err(ambiguous_alias(name)),
+            _ => Ok(()),
+        }
+    }
+
     /// Resolves `name`, which is the first of `steps`. Returns the steps that remain to be taken.
     fn column<'s>(
         &mut self,
@@ -64,7 +87,17 @@ impl<'a> Lowering<'a> {
     ) -> Result<(Expr, &'s [Step]), String> {
         let alias =
             self.aliases.iter().find(|alias| scope.has_aliases && alias.name == name && !alias.hides_field);
-        if let Some(expr) = alias.map(|alias| alias.expr) {
+        // Before the select list, DuckDB prefers a field to an alias. Only the records show whether there is one.
+        let is_early = scope.per_record.is_some();
+        if let Some(expr) = alias
+            .filter(|alias| !is_early || !(alias.has_aggregate || self.is_field(name)))
+            .map(|alias| alias.expr)
+        {
+            if is_early {
+                let index =
+                    self.fields.add(Path { root: Root::Value, steps: vec![Step::Field(name.to_owned())] });
+                self.shadowed.push(index);
+            }
             return Ok((self.lower(expr, Scope { has_aliases: false, ..scope })?, &steps[1..]));
         }
         let part = Part::COLUMNS.into_iter().find(|part| part.column().eq_ignore_ascii_case(name));

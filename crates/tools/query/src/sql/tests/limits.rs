@@ -24,7 +24,7 @@ fn deep_and_long_statements_are_refused() {
         nested("", ",1", 9_000),
     ]);
     exprs.push(nested("replace(", ", 'a', 'aaaaaaaaaa')", 20).replacen("(a,", "('a',", 1));
-    exprs.push([r"a ~ '\w{400}'"; 5].join(" or "));
+    exprs.push([r"a ~ '\pL{400}'"; 5].join(" or "));
     for expr in exprs {
         let error = Query::parse(&format!("select {expr} from t"), NOW).map(drop).expect_err(&expr);
         assert!(error.len() < 400, "{error}");
@@ -42,7 +42,7 @@ fn the_largest_expressions_run_on_a_small_stack() {
         assert_eq!(run(&format!("select a in ({}) from t", list.join(",")), &all), "true");
         assert!(Filter::parse(&format!("{}value.a", "value.b or ".repeat(10_000))).unwrap().is_true(&all[0]));
         let deep = records([format!("{{\"a\": {}{}}}", "[".repeat(100_000), "]".repeat(100_000))]);
-        assert_eq!(run("select typeof(a[0]), contains(a, a) from t", &deep), "array false");
+        assert_eq!(run("select typeof(a[0]), contains(a, a) from t", &deep), "LIST false");
     };
     std::thread::Builder::new().stack_size(1 << 20).spawn(test).unwrap().join().unwrap();
 }
@@ -144,4 +144,19 @@ fn the_constants_of_a_statement_share_one_budget() {
     assert!(Query::parse(&format!("select {constant} from t"), NOW).is_ok());
     let error = Query::parse(&format!("select {constant}, {constant} from t"), NOW).unwrap_err();
     assert!(error.contains("too much text"), "{error}");
+}
+
+#[test]
+fn what_does_not_depend_on_an_element_is_computed_once() {
+    // For each element anew, any of these would exhaust the record's budget.
+    let all = records([format!(r#"{{"items": [{}1]}}"#, "1, ".repeat(19_999))]);
+    for (text, expected) in [
+        (
+            "select sum(len(items) * item) from t, unnest(items) as u(item) where items is not null",
+            "400000000",
+        ),
+        ("select len(list_filter(items, x -> x = list_max(items))) from t", "20000"),
+    ] {
+        assert_eq!(run(text, &all), expected);
+    }
 }

@@ -54,8 +54,8 @@ fn avro_decimals_doubles_and_times_keep_their_types() {
             "select n + 0.2, n * 3, round(n, 1), floor(-n), ceil(n) from t",
             "9.30 27.30 9.1 -10 10, 1200.45 3600.75 1200.3 -1201 1201",
         ),
-        ("select x / 2, day, extract(year from day) from t", "3.5 2026-07-01 2026, null 1970-01-01 1970"),
-        ("select max(at), max(at) - min(at) from t", "2026-07-01T12:00:30.250002Z 0.001000"),
+        ("select x / 2, day, extract(year from day) from t", "3.5 2026-07-01 2026, NaN 1970-01-01 1970"),
+        ("select max(at), max(at) - min(at) from t", "2026-07-01T12:00:30.250002Z 00:00:00.000001"),
         ("select days, days[1] from t where day = date(at)", r#"[null,"1970-01-02"] 1970-01-02"#),
         ("value.n > 100", "1"),
         ("value.n == 9.1 and value.day == 20635 and value.day == '2026-07-01'", "1"),
@@ -107,28 +107,28 @@ fn a_number_is_compared_with_a_time_in_the_unit_of_its_schema() {
     for (unit, zeros) in [("micros", "000"), ("nanos", "000000")] {
         let schema = format!(r#"{{"type": "long", "logicalType": "timestamp-{unit}"}}"#);
         let stored = format!("631152000000{zeros}");
-        let filter = format!("value == {stored} and value > 600000000000{zeros} and value == 631152000000");
+        let filter = format!("value == {stored} and value > 600000000000{zeros} and value < 1782907230250");
         check(Format::Avro, &schema, &[&stored], &[(&filter, "1")]);
     }
 }
 
 #[test]
-fn a_number_that_fits_two_units_of_time_is_reported() {
+fn a_number_that_fits_two_units_of_time_is_refused() {
     let text = r#"{"type": "long", "logicalType": "timestamp-micros"}"#;
     let schema =
         Schema::parse(Source { format: Format::Avro, text, dependencies: &[] }, Strictness::New).unwrap();
-    for (stored, number, is_reported) in [
+    for (stored, number, is_refused) in [
         ("631152000000000", "631152000000000", false),
-        ("631152000000000", "631152000000", false),
-        ("631152000000000", "253402300799000", true),
-        ("5000", "5000", true),
+        ("631152000000000", "631152000000", true),
+        ("631152000000000", "1782907230", false),
+        ("5000", "5000", false),
     ] {
         let payload = Payload(&schema, schema.encode(&[], stored.as_bytes()).unwrap());
         let filter = Filter::parse(&format!("value <= {number}")).unwrap();
         filter.is_true(Decoded { record: &records([stored])[0], key: None, value: Some(&payload) });
         assert_eq!(
-            filter.warnings().concat().contains("unit is ambiguous"),
-            is_reported,
+            filter.omitted().is_some_and(|text| text.contains("unit")),
+            is_refused,
             "{stored} {number}"
         );
     }

@@ -140,8 +140,8 @@ impl Sink for SqlExport {
         self.run.is_done()
     }
 
-    fn finish(&mut self) -> Result<(), Failure> {
-        self.waiting.extend(self.run.finish()?);
+    fn finish(&mut self, missing: &mut Missing) -> Result<(), Failure> {
+        self.waiting.extend(self.run.finish(missing)?);
         self.is_finished = true;
         Ok(())
     }

@@ -11,15 +11,13 @@ use crate::reading::{Message, is_within_query_limit};
 pub(super) struct Run {
     pub(super) query: Query,
     pub(super) execution: Option<Execution>,
-    /// Explanations of a surprising result, once the execution has finished.
-    pub(super) warnings: Vec<String>,
     /// Memory limit of the groups, keys and sorted rows.
     bytes_max: usize,
 }
 
 impl Run {
     pub(super) fn new(query: Query, bytes_max: usize) -> Self {
-        Self { execution: Some(query.execute(bytes_max)), query, warnings: Vec::new(), bytes_max }
+        Self { execution: Some(query.execute(bytes_max)), query, bytes_max }
     }
 
     pub(super) fn push(&mut self, message: &Message, missing: &mut Missing) -> Result<Vec<Row>, Failure> {
@@ -37,11 +35,12 @@ impl Run {
         self.execution.as_ref().is_none_or(Execution::is_done)
     }
 
-    pub(super) fn finish(&mut self) -> Result<Vec<Row>, Failure> {
+    pub(super) fn finish(&mut self, missing: &mut Missing) -> Result<Vec<Row>, Failure> {
         let Some(mut execution) = self.execution.take() else { return Ok(Vec::new()) };
-        let rows = execution.finish().map_err(|error| failure(error, self.bytes_max));
-        self.warnings = execution.warnings();
-        rows
+        if let Some(omitted) = execution.omitted() {
+            missing.add("unreadable records", omitted);
+        }
+        execution.finish().map_err(|error| failure(error, self.bytes_max))
     }
 }
 

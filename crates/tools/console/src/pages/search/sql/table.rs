@@ -95,8 +95,8 @@ impl Sink for SqlTable {
         self.run.is_done()
     }
 
-    fn finish(&mut self) -> Result<(), Failure> {
-        let rows = self.run.finish()?;
+    fn finish(&mut self, missing: &mut Missing) -> Result<(), Failure> {
+        let rows = self.run.finish(missing)?;
         if !self.run.query.is_streaming() {
             self.replace(rows);
         }
@@ -117,7 +117,6 @@ impl Sink for SqlTable {
         if std::mem::take(&mut self.has_changed) {
             update["table"] = self.table();
         }
-        update["warnings"] = self.run.warnings.clone().into();
         update["matched"] = self.matched.into();
     }
 }
