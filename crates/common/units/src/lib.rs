@@ -23,19 +23,6 @@ pub fn time_ms(symbol: &str) -> Option<u64> {
     TIME.iter().chain(TIME_INPUT_ONLY).find(|(known, _)| *known == symbol).map(|(_, ms)| *ms)
 }
 
-/// Returns the nanoseconds in the unit that a number has as a Unix time, if only one fits. For the years 2001 to 2286, seconds,
-/// milliseconds, microseconds and nanoseconds have 10, 13, 16 and 19 digits.
-#[must_use]
-pub fn unix_unit_ns(count: u64) -> Option<i64> {
-    unix_unit_ns_of_digits(count.checked_ilog10()? + 1)
-}
-
-/// Like [`unix_unit_ns`], for a number that is written with this many digits.
-#[must_use]
-pub fn unix_unit_ns_of_digits(digits: u32) -> Option<i64> {
-    matches!(digits, 10 | 13 | 16 | 19).then(|| 10_i64.pow(19 - digits))
-}
-
 /// Returns the length of a unit in bytes, ignoring case. `KiB` and `Ki` are 1,024 bytes, and `KB` is 1,000.
 #[must_use]
 pub fn size_bytes(symbol: &str) -> Option<u64> {
