@@ -31,7 +31,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
     ("balancer", &["model"]),
     ("schema-formats", &["varint"]),
     ("schema-store", &["security", "schema-formats"]),
-    ("table-format", &["config", "model", "schema-formats", "units", "values", "varint"]),
+    ("table-format", &["config", "model", "schema-formats", "values", "varint"]),
     ("storage", &["model", "plain-text", "platform", "timebase", "log-config", "supervisor"]),
     ("remote-store", &["model", "protocol", "storage", "supervisor", "transport"]),
     ("metadata", &["balancer", "config-resource", "log-config", "model", "protocol", "security", "tenancy"]),
