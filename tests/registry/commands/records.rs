@@ -74,7 +74,10 @@ fn unasked_decoding_changes_neither_copies_nor_other_binary_data() {
     fixture.stdout("produce orders --create --value-schema latest --value 8192");
     assert_eq!(fixture.stdout("consume orders"), "8192\n");
     for options in ["--raw", "-X schema.registry.url="] {
-        assert_eq!(fixture.stdout(&format!("consume orders {options} --filter value==8192")), "");
+        assert_eq!(
+            fixture.stdout(&format!("consume orders {options} --filter value==8192 --skip-unreadable")),
+            ""
+        );
     }
     fixture.expect("consume orders --decode -o json", 0, r#""value":"8192"}"#);
 
@@ -82,7 +85,7 @@ fn unasked_decoding_changes_neither_copies_nor_other_binary_data() {
     let lines = fixture.stdout("consume orders -o json");
     fixture.tool("produce numbers --create --json").stdin(lines).succeeds();
     assert_eq!(fixture.stdout("consume numbers --raw -f %v{hex}"), "0000000001808001");
-    assert_eq!(fixture.expect("consume numbers --filter value==8192", 0, "without --decode").stdout, "");
+    assert_eq!(fixture.expect("consume numbers --filter value==8192", 1, "without --decode").stdout, "");
     assert_eq!(fixture.stdout("consume numbers --decode"), "8192\n");
 
     let others =
@@ -118,5 +121,5 @@ fn copies_keep_union_branches_and_filter_by_the_types_of_the_schema() {
     assert_eq!(fixture.stdout("consume events"), lines);
     fixture.stdout("topic copy events large --filter value.amount>100");
     assert_eq!(fixture.stdout("consume large --decode").trim(), refunded);
-    fixture.expect("consume events --filter value.amuont>100", 0, "has the field \"value.amuont\"");
+    fixture.expect("consume events --filter value.amuont>100", 1, "has the field \"value.amuont\"");
 }

@@ -30,7 +30,9 @@ fn start_load(fixture: &Fixture, tool: Tool, value: &str) -> (Child, ChildStdin)
     let mut load = tool.args(["-o", "json"]).spawn_with_input();
     let mut input = load.stdin.take().unwrap();
     writeln!(input, "{value}").unwrap();
-    wait::until("the record is written", || fixture.stdout_of(&["consume", "t"]).contains(value));
+    wait::until("the record is written", || {
+        fixture.stdout_of(&["consume", "t", "--uncommitted"]).contains(value)
+    });
     (load, input)
 }
 
@@ -255,7 +257,9 @@ fn termination_of_an_earlier_transaction_spares_the_open_one() {
     let mut producer = fixture.tool(&["produce", "t", "--txn", "loader"]).spawn_with_input();
     let mut input = producer.stdin.take().unwrap();
     writeln!(input, "kept").unwrap();
-    wait::until("the transaction is open", || fixture.stdout_of(&["consume", "t"]) == "kept\n");
+    wait::until("the transaction is open", || {
+        fixture.stdout_of(&["consume", "t", "--uncommitted"]) == "kept\n"
+    });
     let shown = fixture.json(&["txn", "describe", "loader"]).0["items"][0].take();
     // What `txn terminate` sends for a transaction of the same producer and epoch that started long ago.
     let mut request = InitProducerIdRequest {

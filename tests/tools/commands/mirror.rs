@@ -84,7 +84,7 @@ impl Side {
     fn open_transaction(&self, topic: &str, value: &str) -> Child {
         let mut producer = self.tool(&format!("produce {topic} --txn open")).spawn_with_input();
         writeln!(producer.stdin.as_mut().unwrap(), "{value}").unwrap();
-        self.await_part(&format!("consume {topic}"), value);
+        self.await_part(&format!("consume {topic} --uncommitted"), value);
         producer
     }
 
@@ -203,7 +203,7 @@ fn a_failover_aborts_open_transactions_and_admits_new_producers() {
     east.write("t", "a\n");
     let producer = east.open_transaction("t", "open");
     west.mirror(&east, "");
-    west.await_output("consume t", "a\nopen\n");
+    west.await_output("consume t --uncommitted", "a\nopen\n");
     source.broker.kill();
     end(producer);
     until("the lag is unknown", || west.topic("t")["lag"].is_null());

@@ -89,7 +89,9 @@ fn produce_form_encodes_with_the_latest_schema() {
     let written = console.post("/topics/orders/messages", &json!({ "key": "k", "value": value }));
     assert_eq!((&written["value_schema"], &written["key_schema"]), (&json!("2"), &Value::Null));
     assert!(written["command"].as_str().unwrap().contains("--value-schema 2"), "{written}");
-    let stored = broker.ottla(&["consume", "orders", "--filter", "value.id == 77", "-f", "%k %v"]).stdout();
+    let stored = broker
+        .ottla(&["consume", "orders", "--filter", "value.id == 77", "--skip-unreadable", "-f", "%k %v"])
+        .stdout();
     assert_eq!(stored, format!("k {value}"));
     let (_, reason) = console.refused("/topics/orders/messages", &json!({ "value": r#"{"id":"x"}"# }));
     assert!(reason.contains("schema 2 of orders-value: value: id: "), "{reason}");
@@ -97,7 +99,7 @@ fn produce_form_encodes_with_the_latest_schema() {
     let page = console.get("/topics/orders/messages?filter=value.at%3E%272026-07-01%27+or+value.typo");
     assert_eq!(page["messages"].as_array().unwrap().len(), 1);
     assert_eq!(page["messages"][0]["value"]["schema"]["id"], "2");
-    assert!(page["warnings"].to_string().contains("value.typo"), "{page}");
+    assert!(page["missing"].to_string().contains("value.typo"), "{page}");
 }
 
 #[test]

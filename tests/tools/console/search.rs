@@ -212,9 +212,9 @@ fn sql_gives_the_result_of_its_terminal_command() {
     let (csv, _) = export(&console, "mixed", &[("sql", "select * from mixed"), ("format", "csv")]);
     assert!(csv.starts_with("n,_other\n0,\n") && csv.ends_with(",\"{\"\"late\"\":1000}\"\n"), "{csv}");
 
-    let overflow = [("sql", "select sum(9223372036854775807) from orders")];
-    assert_eq!(search(&console, "orders", &overflow).pop().unwrap()["state"], "failed");
-    let (file, is_complete) = export(&console, "orders", &overflow);
+    let failing = [("sql", "select sum(status) from orders")];
+    assert_eq!(search(&console, "orders", &failing).pop().unwrap()["state"], "failed");
+    let (file, is_complete) = export(&console, "orders", &failing);
     assert!(!is_complete && file.starts_with(r#"{"error":"the export is incomplete"#), "{file}");
 }
 
@@ -238,6 +238,9 @@ fn search_says_what_an_open_transaction_holds_back() {
     let last = || search(&console, "orders", &[]).pop().unwrap();
     wait::until("the transaction is open", || last()["offsets_uncommitted"] == 1);
     assert_eq!(last()["matched"], 1);
+    let (text, is_complete) =
+        export(&console, "orders", &[("sql", "select count(*) from orders"), ("format", "csv")]);
+    assert!(!is_complete && text.contains("hidden by an open transaction"), "{text}");
     assert!(producer.wait().unwrap().success());
     wait::until("the transaction is committed", || last()["matched"] == 2);
 }

@@ -176,11 +176,11 @@ async fn consume(session: &Session, args: &ConsumeArgs) -> Result<Outcome, Failu
         () = stop.requested() => return Ok(Outcome::written()),
     };
     let printed = Box::pin(print_records(&mut source, &mut printer, &mut stop)).await;
-    // A read that has stopped early lacks nothing that is hidden, and may not have met every field.
+    // A read that has its `--count` lacks nothing that is hidden, and may not have met every field.
     let is_at_end = printed == Ok(true);
     let filter = args.filter.as_ref();
     let gaps = [
-        filter.filter(|_| is_at_end).and_then(unknown_field),
+        filter.filter(|_| printed.is_ok() && printer.left > 0).and_then(unknown_field),
         filter.filter(|_| !args.skip_unreadable).and_then(Filter::omitted).map(unreadable),
         args.isolation.judge(source.hidden.take().filter(|_| is_at_end), args.common.quiet),
     ];

@@ -178,11 +178,11 @@ fn a_revert_restores_what_the_drill_has_deleted_or_compacted_away() {
     writeln!(producer.stdin.as_mut().unwrap(), "split").unwrap();
     west.mirror(&east, "");
     west.await_output("consume trimmed", "a\nb\n");
-    west.await_output("consume compacted", "split\n");
+    west.await_output("consume compacted --uncommitted", "split\n");
     west.says("mirror failover m --yes");
     west.says("topic trim trimmed --before 1 --yes");
     // The marker is in the active segment, so compaction ends exactly where the copy did.
-    west.await_output("consume compacted", "");
+    west.await_output("consume compacted --uncommitted", "");
     drop(producer.stdin.take());
     assert!(producer.wait().unwrap().success());
 

@@ -18,21 +18,21 @@ fn a_failback_saves_the_surplus_and_a_switchover_reverses_the_mirror() {
     east.write("t", "a\n");
     west.mirror(&east, "");
     let mut producer = east.open_transaction("t", "split");
-    west.await_output("consume t", "a\nsplit\n");
+    west.await_output("consume t --uncommitted", "a\nsplit\n");
     west.says("mirror failover m --yes");
     drop(producer.stdin.take());
     assert!(producer.wait().unwrap().success());
     east.write("t", "surplus\n");
-    east.says("consume t --group g --from start");
+    east.says("consume t --group g --from start --uncommitted");
     west.write("t", "b\nc\nd\n");
-    west.says("consume t --group g --from start -n 1");
+    west.says("consume t --group g --from start -n 1 --uncommitted");
 
     // One replica misses the truncation.
     source.stop(3);
     east.refuses(&format!("mirror create m --from {}", west.0), "--failback");
     east.mirror(&west, "--failback --yes");
     east.await_output("consume t --committed", "a\nb\nc\nd\n");
-    assert_eq!(east.says("consume t.unmirrored"), "split\nsurplus\n");
+    assert_eq!(east.says("consume t.unmirrored --uncommitted"), "split\nsurplus\n");
     tests::wait::until("the group has the new source's offset", || east.group_offset("g") == Some(1));
     source.restart(3);
     source.await_caught_up(3);
@@ -44,7 +44,7 @@ fn a_failback_saves_the_surplus_and_a_switchover_reverses_the_mirror() {
     west.refuses("produce t --value x", "mirror m");
     east.write("t", "e\n");
     west.await_output("consume t --committed", "a\nb\nc\nd\ne\n");
-    assert_eq!(west.says("consume t -f %o%v"), east.says("consume t -f %o%v"));
+    assert_eq!(west.says("consume t --uncommitted -f %o%v"), east.says("consume t --uncommitted -f %o%v"));
     assert_eq!(west.says("topic list -o name"), "t\n");
 }
 
@@ -95,7 +95,7 @@ fn a_drill_is_reverted_and_sets_aside_only_what_it_wrote() {
     east.write("t", "a\n");
     let mut producer = east.open_transaction("t", "split");
     west.mirror(&east, "");
-    west.await_output("consume t", "a\nsplit\n");
+    west.await_output("consume t --uncommitted", "a\nsplit\n");
     // The pause must not outlast the failover.
     west.says("mirror pause m");
     west.says("mirror failover m --yes");

@@ -55,10 +55,10 @@ async fn read(user: &User, topic: &Arc<str>, query: &Parameters) -> Result<Page,
     let (decoder, allowance) = (&TopicDecoder::new(&user.cluster, topic), &user.allowance());
     let source = Source { cluster: &user.cluster, topic, topic_id: topology.id(topic), decoder, allowance };
     let mut found = PageReader::new(source, &filter, direction, limit).run(ranges, missing).await;
-    if found.rows.is_empty() && found.rest.is_empty() && at.is_none() {
-        filter.finish(&mut found.missing)?;
-    } else {
-        filter.add_omitted(&mut found.missing);
+    filter.add_omitted(&mut found.missing);
+    // One of several pages need not have every field.
+    if let Some(error) = filter.unknown_field().filter(|_| found.rest.is_empty() && at.is_none()) {
+        found.missing.add("a field of the filter", error);
     }
     let mut body = json!({
         "topic": &**topic,

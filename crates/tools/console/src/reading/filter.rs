@@ -142,10 +142,11 @@ impl Filter {
     /// Is called after the last record of a search. Fails if the expression has a field that no record has had.
     pub(crate) fn finish(&self, missing: &mut Missing) -> Result<(), Failure> {
         self.add_omitted(missing);
-        self.expression
-            .as_ref()
-            .and_then(|(filter, _)| filter.unknown_field())
-            .map_or(Ok(()), |text| Err(Failure::bad(text)))
+        self.unknown_field().map_or(Ok(()), |text| Err(Failure::bad(text)))
+    }
+
+    pub(crate) fn unknown_field(&self) -> Option<String> {
+        self.expression.as_ref()?.0.unknown_field()
     }
 
     /// Returns the part of the topic in which records can match.

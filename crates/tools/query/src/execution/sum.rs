@@ -56,6 +56,7 @@ impl Sum {
             Self { count: 0, .. } => Ok(Value::Null),
             Self { intervals: Some(intervals), .. } => self.interval(intervals, 1),
             Self { floats: Some(_), .. } => Ok(Value::Float(self.float())),
+            Self { decimals: None, .. } if let Ok(sum) = self.integers.try_into() => Ok(Value::Int(sum)),
             _ => {
                 let whole = Decimal::new(self.integers, 0);
                 Ok(self.decimals.map_or(whole, |sum| sum.checked_add(whole?)).ok_or(OVERFLOW)?.into())

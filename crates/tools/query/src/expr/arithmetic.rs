@@ -79,7 +79,7 @@ impl Arithmetic {
         }
         let exact = a.to_decimal().zip(b.to_decimal());
         // DuckDB would not round the quotient of other numbers.
-        if self == Self::DivideWhole && exact.is_none_or(|(a, b)| a.scale() > 0 || b.scale() > 0) {
+        if self == Self::DivideWhole && !(is_integer(a) && is_integer(b)) {
             return Err("// takes integers; write floor(a / b)");
         }
         let Some((x, y)) = exact else {
@@ -98,7 +98,10 @@ impl Arithmetic {
             Self::Remainder => Decimal::checked_rem,
             _ => Decimal::checked_div_whole,
         };
-        apply(x, y).map(Value::from).ok_or("the result has more than 38 digits; write x::double")
+        let widest = if matches!(a, Number::Int(_)) { b } else { a };
+        apply(x, y)
+            .map(|exact| widest.result(exact))
+            .ok_or("the result has more than 38 digits; write x::double")
     }
 
     fn symbol(self) -> &'static str {
@@ -110,6 +113,14 @@ impl Arithmetic {
             Self::DivideWhole => "//",
             Self::Remainder => "%",
         }
+    }
+}
+
+/// An integer beyond 64 bits is held as a decimal.
+fn is_integer(number: Number) -> bool {
+    match number {
+        Number::Decimal(exact) => exact.scale() == 0 && i64::try_from(exact.unscaled()).is_err(),
+        other => matches!(other, Number::Int(_)),
     }
 }
 

@@ -29,6 +29,11 @@ impl Function {
             && match self.names {
                 ["concat" | "typeof"] => false,
                 ["concat_ws"] => args[0].is_null(),
+                // An empty array contains nothing, whatever the null stands for.
+                ["contains", _, ..] if matches!(&args[0], Value::Json(text) if text.starts_with('[') && text[1..].trim() == "]") =>
+                {
+                    return Ok(Value::Bool(false));
+                }
                 _ => true,
             };
         if is_null { Ok(Value::Null) } else { (self.run)(args, budget) }
@@ -69,7 +74,7 @@ pub(crate) static NAMED: &[Function] = &[
         let number = args[0].number()?;
         Ok(number
             .to_decimal()
-            .map_or_else(|| Value::Float(number.to_f64().abs()), |exact| exact.abs().into()))
+            .map_or_else(|| Value::Float(number.to_f64().abs()), |exact| number.result(exact.abs())))
     }),
     function(&["round"], (1, 2), round),
     function(&["floor"], (1, 1), |args, _| to_whole(&args[0], f64::floor, Rounding::Floor)),
@@ -201,7 +206,9 @@ fn contains(args: &[Value<'_>], budget: &Budget) -> Output {
 fn to_whole(value: &Value<'_>, of_float: fn(f64) -> f64, rounding: Rounding) -> Output {
     let number = value.number()?;
     match number.to_decimal() {
-        Some(exact) => exact.round(0, rounding).map(Value::from).ok_or_else(|| out_of_range(value)),
+        Some(exact) => {
+            exact.round(0, rounding).map(|it| number.result(it)).ok_or_else(|| out_of_range(value))
+        }
         None => Ok(Value::Float(of_float(number.to_f64()))),
     }
 }
@@ -213,7 +220,7 @@ fn round(args: &[Value<'_>], _: &Budget) -> Output {
         Number::Float(number) => number,
         exact => {
             let rounded = exact.to_decimal().and_then(|exact| exact.round(digits, Rounding::Nearest));
-            return rounded.map(Value::from).ok_or_else(|| out_of_range(&args[0]));
+            return rounded.map(|it| exact.result(it)).ok_or_else(|| out_of_range(&args[0]));
         }
     };
     let unit = 10_f64.powf(digits.abs().into());
@@ -231,7 +238,7 @@ fn type_name(value: &Value<'_>) -> &'static str {
         Value::Bool(_) => "BOOLEAN",
         Value::Int(_) => "BIGINT",
         Value::Float(_) => "DOUBLE",
-        Value::Decimal(digits) if digits.contains('.') => "DECIMAL",
+        Value::Decimal(digits) if digits.contains('.') || digits.parse::<i64>().is_ok() => "DECIMAL",
         Value::Decimal(_) => "HUGEINT",
         Value::Date(_) => "DATE",
         Value::Time(..) => "TIMESTAMP WITH TIME ZONE",

@@ -358,7 +358,9 @@ fn literal(value: &ast::Value) -> Result<Expr, String> {
 
 /// As in DuckDB, a literal is exact unless it has an exponent.
 fn number(digits: &str) -> Result<Expr, String> {
-    if let Some(exact) = Decimal::parse(digits).filter(|_| !digits.contains(['e', 'E'])) {
+    if let Some(exact) =
+        Decimal::parse(digits).filter(|_| digits.contains('.') && !digits.contains(['e', 'E']))
+    {
         return Ok(Expr::Literal(exact.into()));
     }
     match from_json::number(digits) {

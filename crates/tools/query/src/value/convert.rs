@@ -143,6 +143,14 @@ fn blob_text(bytes: &[u8]) -> String {
 }
 
 impl Number {
+    /// Returns the exact result of an operation on this number. It is an integer if this number is one.
+    pub(crate) fn result(self, exact: Decimal) -> Value<'static> {
+        match i64::try_from(exact.unscaled()) {
+            Ok(whole) if matches!(self, Self::Int(_)) && exact.scale() == 0 => Value::Int(whole),
+            _ => exact.into(),
+        }
+    }
+
     /// Returns `None` for a float.
     pub(crate) fn to_decimal(self) -> Option<Decimal> {
         match self {
@@ -173,10 +181,7 @@ impl From<Number> for Value<'_> {
 
 impl From<Decimal> for Value<'_> {
     fn from(number: Decimal) -> Self {
-        match i64::try_from(number.unscaled()) {
-            Ok(whole) if number.scale() == 0 => Self::Int(whole),
-            _ => Self::Decimal(number.to_string().into()),
-        }
+        Self::Decimal(number.to_string().into())
     }
 }
 

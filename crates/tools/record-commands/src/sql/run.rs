@@ -114,7 +114,8 @@ impl Run {
 
     /// Returns the outcome of a query that follows, and was interrupted.
     pub(super) fn stopped(&self) -> Outcome {
-        Outcome::written().unhealthy_if(self.omission().inspect(Failure::print_stderr).is_some())
+        let problem = self.execution.check_fields().map_err(failure).err().or_else(|| self.omission());
+        Outcome::written().unhealthy_if(problem.inspect(Failure::print_stderr).is_some())
     }
 
     pub(super) fn is_done(&self) -> bool {
