@@ -143,6 +143,11 @@ impl Shredder<'_> {
                 self.open(binding, repetition);
                 self.close()?;
             }
+            // A branch that the schema does not declare is kept like such a property. Widening would turn the other branches into text.
+            (Target::Union(_), _) => {
+                let branch = Json::Object(vec![(json_type.to_owned(), json.clone())]);
+                return self.reject(Some((binding, repetition)), branch);
+            }
             _ if self.out.json_value(binding, repetition, json, source).is_some() => {}
             _ => {
                 let json = declared_decimal(binding, json, source).map_or_else(|| json.clone(), Json::Number);
