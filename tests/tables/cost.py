@@ -93,6 +93,22 @@ def conversion(lake: Lake, count: int) -> None:
     print(f"produce p99: {first:.1f} ms alone, {second:.1f} ms during a backfill; ratio {second / first:.2f}", flush=True)
 
 
+def plain_json(lake: Lake, count: int) -> None:
+    """Small records with ten fields, as from a CSV file."""
+    rng = random.Random(1)
+    producer = Producer({"bootstrap.servers": lake.bootstrap, "linger.ms": 50, "queue.buffering.max.messages": 0, "log_level": 0})
+    for id in range(count):
+        row = {"id": id, "at": f"2026-07-01 12:{id % 60:02}:{id % 59:02}", "customer": f"customer {rng.randrange(50_000)}", "country": rng.choice(["DE", "US", "FR"])}
+        row |= {"item": f"item-{rng.randrange(999)}", "quantity": rng.randrange(9), "price": rng.randrange(10_000) / 100, "paid": True}
+        producer.produce("plain", json.dumps(row | {"zip": f"{rng.randrange(99_999):05}", "note": "a few words of text"}, separators=(",", ":")))
+    assert producer.flush(120) == 0
+    before = cpu_seconds(lake)
+    lake.ottla("table", "enable", "plain")
+    lake.ottla("table", "flush", "plain")
+    assert lake.report("plain")["rows"] == count
+    print(f"plain JSON: {(cpu_seconds(lake) - before) * 1e6 / count:.1f} CPU seconds per million rows", flush=True)
+
+
 def many_commits(lake: Lake, commits: int) -> None:
     """Snapshots are kept for 20 s, which stands for the default of a day."""
     producer = Producer({"bootstrap.servers": lake.bootstrap, "linger.ms": 0})
@@ -128,13 +144,16 @@ def wide_compaction(lake: Lake) -> None:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--records", type=int, default=200_000, help="for the conversion, or 0")
+    parser.add_argument("--json-records", type=int, default=1_000_000, help="or 0")
     parser.add_argument("--commits", type=int, default=2_000, help="or 0")
     options = parser.parse_args()
     with Lake() as lake:
-        lake.ottla("topic", "create", "big", "small", "often", "wide", "-n", "1")
+        lake.ottla("topic", "create", "big", "small", "often", "wide", "plain", "-n", "1")
         wide_compaction(lake)
         if options.records:
             conversion(lake, options.records)
+        if options.json_records:
+            plain_json(lake, options.json_records)
         if options.commits:
             many_commits(lake, options.commits)
 

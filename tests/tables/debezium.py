@@ -1,10 +1,10 @@
-"""Debezium follows PostgreSQL through random changes. In the end, each upsert table must equal its database table. Argument: a seed.
+"""Debezium follows PostgreSQL through random changes. Each upsert table must have the rows of its database table, and give the same results
+for filters and aggregates.
 
-Needs java, mvn and PostgreSQL's server (Debian: postgresql; or PG_BIN).
+Argument: a seed. Needs java, mvn and PostgreSQL's server (Debian: postgresql; or PG_BIN).
 """
 
 import contextlib
-import datetime
 import json
 import os
 import random
@@ -14,36 +14,18 @@ import subprocess
 import sys
 import tempfile
 from collections.abc import Callable, Iterator
-from decimal import Decimal
 from pathlib import Path
 from typing import Any
 
 from ..support.nodes import free_ports, kafka_home, until
-from .lake import Lake, Row, assert_same, stored
+from .lake import Lake
+from .postgres_types import PRELUDE, TYPES, Type
 from .servers import jars, running
 
 Sql = Callable[[str], str]
-# Random text does not compress, so PostgreSQL stores it out of line and leaves it out of later updates.
-LARGE = "(SELECT string_agg(md5(random()::text), '') FROM generate_series(1, 300))"
-TEXT: Callable[[Any], Any] = str
-# By column: its type, expressions for its values, and what reads its value from the database's JSON.
-COLUMNS: dict[str, tuple[str, list[str], Callable[[Any], Any]]] = {
-    "n": ("bigint", ["-9223372036854775808", "7"], int),
-    "flag": ("boolean", ["true", "false"], bool),
-    "ratio": ("double precision", ["0.1", "-1e300", "'NaN'"], float),
-    "price": ("numeric(12, 2)", ["-0.01", "9999999999.99"], Decimal),
-    "exact": ("numeric", ["1.5", "-12345678901234567890123456789012345678901234.5"], TEXT),
-    "born": ("date", ["'1969-12-31'", "'2030-02-28'"], datetime.date.fromisoformat),
-    "alarm": ("time", ["'00:00'", "'23:59:59.999999'"], datetime.time.fromisoformat),
-    "seen": ("timestamp", ["'1969-12-31 23:59:59.999999'", "'2030-01-01'"], datetime.datetime.fromisoformat),
-    "paid": ("timestamptz", ["'2030-01-01 01:02:03.456789+05:30'"], datetime.datetime.fromisoformat),
-    "token": ("uuid", ["gen_random_uuid()"], TEXT),
-    "body": ("text", ["'é'", LARGE], TEXT),
-    "image": ("bytea", ["'\\x00ff'", f"decode({LARGE}, 'hex')"], lambda text: bytes.fromhex(text[2:])),
-    "tags": ("text[]", ["'{}'", f"ARRAY['a', {LARGE}]"], list),
-    "scores": ("int[]", ["'{1,2}'", "(SELECT array_agg((random() * 1e9)::int) FROM generate_series(1, 2000))"], list),
-    "links": ("uuid[]", ["(SELECT array_agg(gen_random_uuid()) FROM generate_series(1, 500))"], list),
-}
+COLUMNS = {f"c{index}": of for index, of in enumerate(TYPES)}
+# By table: its topic's partitions, and its replica identity.
+TABLES = {"single": (1, "DEFAULT"), "spread": (3, "DEFAULT"), "whole": (3, "FULL")}
 
 
 @contextlib.contextmanager
@@ -54,8 +36,8 @@ def postgres(port: int) -> Iterator[Sql]:
     with tempfile.TemporaryDirectory() as dir:
         if user:
             shutil.chown(dir, **user)
-        subprocess.run([programs / "initdb", "-N", "-A", "trust", "-E", "UTF8", "-U", "postgres", dir], check=True, capture_output=True, cwd="/", **user)
-        command = [str(programs / "postgres"), "-D", dir, "-h", "127.0.0.1", "-p", str(port), "-k", dir, "-c", "wal_level=logical"]
+        subprocess.run([programs / "initdb", "-N", "-A", "trust", "-E", "UTF8", "--no-locale", "-U", "postgres", dir], check=True, capture_output=True, cwd="/", **user)
+        command = [str(programs / "postgres"), "-D", dir, "-h", "127.0.0.1", "-p", str(port), "-k", dir, "-c", "wal_level=logical", "-c", "timezone=UTC"]
         with subprocess.Popen(command, stderr=subprocess.DEVNULL, cwd="/", **user) as server:
             try:
                 until(lambda: subprocess.run([*psql, "-c", ""], capture_output=True, check=False).returncode == 0, 60, "PostgreSQL runs")
@@ -85,50 +67,106 @@ def connect(lake: Lake, database_port: int) -> Iterator[None]:
 
 def changes(rng: random.Random, table: str, count: int) -> str:
     def value(column: str) -> str:
-        return rng.choice([*COLUMNS[column][1], "NULL"])
+        of = COLUMNS[column]
+        return rng.choice([*of.values, *(of.unmarked if table == "whole" else []), "NULL"])
 
     def change() -> str:
-        id, column, kind = rng.randrange(1, 40), rng.choice(list(COLUMNS)), rng.random()
-        if kind < 0.35:
+        id, other = rng.sample(range(1, 40), 2)
+        column = rng.choice(list(COLUMNS))
+        kind = rng.random()
+        if kind < 0.4:
             return f"INSERT INTO {table} (id, {', '.join(COLUMNS)}) VALUES ({id}, {', '.join(map(value, COLUMNS))}) ON CONFLICT DO NOTHING;"
+        if kind < 0.55 and table != "spread":
+            return f"UPDATE {table} SET id = {other} WHERE id = {id} AND NOT EXISTS (SELECT FROM {table} WHERE id = {other});"
         return f"UPDATE {table} SET {column} = {value(column)} WHERE id = {id};" if kind < 0.9 else f"DELETE FROM {table} WHERE id = {id};"
 
     return "\n".join(change() for _ in range(count))
 
 
-def check(lake: Lake, sql: Sql, table: str, mark: int) -> None:
+class Judge:
+    """Asks the database and DuckDB the same about a table."""
+
+    def __init__(self, lake: Lake, sql: Sql, table: str) -> None:
+        self.sql = sql
+        self.duckdb = lake.duckdb()
+        self.table = table
+        self.copy = f"lake.ottla.shop_public_{table}"
+
+    def agree(self, of: Type, postgres: str, duckdb: str) -> None:
+        """Each query returns labels and values."""
+        expected = json.loads(self.sql(f"SELECT json_object_agg(label, value) FROM ({postgres}) AS result (label, value)").strip() or "{}")
+        found = {str(label): value for label, value in self.duckdb.execute(duckdb).fetchall()}
+        ours, theirs = ({label: None if it is None else of.form.read(it) for label, it in each.items()} for each in (found, expected))
+        differences = {label: (ours.get(label), theirs.get(label)) for label in ours | theirs if ours.get(label, ...) != theirs.get(label, ...)}
+        assert not differences, f"{of.name}: {duckdb}: the table and the database have {differences!s:.1000}"
+
+    def select(self, of: Type, label: str, value: str, postgres: str = "true", duckdb: str = "true") -> None:
+        """The last two arguments are a filter."""
+        in_postgres = f"SELECT {label}, {of.form.postgres.format(value)} FROM {self.table} WHERE {postgres}"
+        self.agree(of, in_postgres, f"SELECT {label}, {of.form.duckdb.format(value)} FROM {self.copy} WHERE {duckdb}")
+
+    def check_column(self, rng: random.Random, column: str, of: Type) -> None:
+        self.select(of, "id", column)
+        if not of.form.is_ordered:
+            return
+        for aggregate in ["min", "max", *(["sum"] if of.form.has_exact_sum else [])]:
+            self.select(of, f"'{aggregate}'::text", f"{aggregate}({column})")
+        # A constant, so that DuckDB skips files by their bounds.
+        rows = self.duckdb.execute(f"SELECT min(id), {column}::text, typeof({column}) FROM {self.copy} WHERE {column} IS NOT NULL GROUP BY ALL ORDER BY 1").fetchall()
+        for id, text, kind in rng.sample(rows, min(len(rows), 2)):
+            test = f"{column} {rng.choice(['<', '=', '>='])}"
+            self.select(of, "id", column, f"{test} (SELECT {column} FROM {self.table} WHERE id = {id})", f"{test} '{text}'::{kind}")
+
+
+def check(rng: random.Random, lake: Lake, sql: Sql, table: str, mark: int) -> None:
     """The rows from the id `mark` on are the last changes. They are so many that each partition gets one."""
     sql(f"INSERT INTO {table} (id) SELECT generate_series({mark}, {mark + 19})")
-    name, readers = f"shop_public_{table}", {column: read for column, (*_, read) in COLUMNS.items()}
-    count, duckdb = f"SELECT count(*) FROM lake.ottla.{name} WHERE id >= {mark}", lake.duckdb()
-    until(lambda: duckdb.execute(count).fetchall() == [(20,)], 120, "the changes have arrived")
-    source = json.loads(sql(f"SELECT json_agg({table} ORDER BY id) FROM {table}"), parse_float=str)
-    expected: list[Row] = [{key: value if value is None else readers.get(key, int)(value) for key, value in row.items()} for row in source]
-    found = [{key: value for key, value in row.items() if not key.startswith("_kafka_")} for row in lake.rows(name)]
+    name = f"shop_public_{table}"
+    judge = Judge(lake, sql, table)
+
+    def has_arrived() -> bool:
+        assert lake.report(name)["state"] != "stopped", lake.report(name)
+        return judge.duckdb.execute(f"SELECT count(*) FROM {judge.copy} WHERE id >= {mark}").fetchall() == [(20,)]
+
+    until(has_arrived, 300, "the changes have arrived")
     assert lake.report(name)["invalid_records"] == 0, lake.report(name)
-    assert_same(sorted(found, key=lambda row: row["id"]), stored(expected), table)
+    for column, of in COLUMNS.items():
+        judge.check_column(rng, column, of)
+    # PyIceberg reads the extreme values too, although Python has no such dates.
+    assert lake.catalog().load_table(f"ottla.{name}").scan().to_arrow().num_rows == int(sql(f"SELECT count(*) FROM {table}"))
+
+
+def await_stop(lake: Lake, table: str, reason: str) -> None:
+    until(lambda: lake.report(f"shop_public_{table}")["state"] == "stopped", 120, f"{table} has stopped")
+    assert reason in str(lake.report(f"shop_public_{table}"))
 
 
 def main() -> None:
-    rng, (port,) = random.Random(int(sys.argv[1]) if sys.argv[1:] else 1), free_ports(1)
-    tables = {"single": 1, "spread": 3}
+    rng = random.Random(int(sys.argv[1]) if sys.argv[1:] else 1)
+    (port,) = free_ports(1)
     with postgres(port) as sql, Lake() as lake:
-        for table, partitions in tables.items():
-            sql(f"CREATE TABLE {table} (id int PRIMARY KEY, {', '.join(f'{name} {of}' for name, (of, *_) in COLUMNS.items())}); {changes(rng, table, 40)}")
+        sql(PRELUDE)
+        for table, (partitions, identity) in TABLES.items():
+            sql(f"CREATE TABLE {table} (id int PRIMARY KEY, {', '.join(f'{name} {of.name}' for name, of in COLUMNS.items())})")
+            sql(f"ALTER TABLE {table} REPLICA IDENTITY {identity}; {changes(rng, table, 10)}")
             lake.ottla("topic", "create", f"shop.public.{table}", "-n", str(partitions))
             lake.ottla("table", "enable", f"shop.public.{table}", "mode=upsert", "unwrap=debezium", "commit.ms=500")
         with connect(lake, port):
-            until(lambda: lake.report("shop_public_spread")["rows"], 180, "the snapshot has arrived")
-            for turn in range(1, 6):
-                for table in tables:
-                    sql(changes(rng, table, 100))
+            until(lambda: lake.report("shop_public_whole")["rows"], 180, "the snapshot has arrived")
+            for turn in range(1, 4):
+                for table in TABLES:
+                    sql(changes(rng, table, 60))
                     if turn == 2:
                         sql(f"ALTER TABLE {table} ADD COLUMN later int; UPDATE {table} SET later = id")
-                    if turn == 4 and table == "single":
+                    if turn == 3 and table == "single":
                         sql(f"TRUNCATE {table}; {changes(rng, table, 50)}")
-                    check(lake, sql, table, 100 * turn)
+                    check(rng, lake, sql, table, 100 * turn)
                 lake.kill()
                 lake.start()
+            # With several partitions, neither of these has a place among the other changes.
+            sql("UPDATE spread SET id = -id WHERE id < 100; TRUNCATE whole")
+            await_stop(lake, "spread", "REPLICA IDENTITY FULL")
+            await_stop(lake, "whole", "truncation")
     print("the tables equal the database's")
 
 

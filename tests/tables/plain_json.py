@@ -17,7 +17,6 @@ from .values import write
 
 UNITS = {"s": 1, "ms": 10**3, "us": 10**6, "ns": 10**9}
 TYPES = "types=price:decimal(12,2),any_unit:timestamp," + ",".join(f"at_{unit}:timestamp({unit})" for unit in UNITS)
-MIXED = ["coalesce(mixed::varchar, _kafka_extra->>'mixed')", "j->>'mixed'"]
 # Pairs of an expression over a table's row and the same over a record `j`.
 NUMBERS = [
     ["amount", "(j->>'amount')::double"],
@@ -25,14 +24,16 @@ NUMBERS = [
     ["customer.score", "(j->>'$.customer.score')::double"],
     ["list_sum(list_transform(lines, lambda x: x.weight))", "list_sum((j->>'$.lines[*].weight')::double[])"],
     ["list_sum(map_values(stock))", "list_sum((j->>'$.stock.*')::double[])"],
-    ["cardinality(by_user)", "len(json_keys(nullif(j->'by_user', 'null')))"],
+    # An empty object shows no type, so it is in `_kafka_extra` until its field has a column.
+    ["coalesce(cardinality(by_user), len(json_keys(nullif(_kafka_extra->'by_user', 'null'))))", "len(json_keys(nullif(j->'by_user', 'null')))"],
     ["list_sum(list_transform(map_values(by_user), lambda x: x.visits))", "list_sum((j->>'$.by_user.*.visits')::double[])"],
     ["id - 9007199254740000", "(j->>'id')::bigint - 9007199254740000"],
     *([f"epoch({name})", "(j->>'at_s')::bigint"] for name in ["any_unit", *(f"at_{unit}" for unit in UNITS)]),
-    # The documented differences: NaN, an integer beyond 64 bits, and a value of another type than its column are in `_kafka_extra`.
-    ["odd", "case when abs((j->>'odd')::double) < 1e18 then (j->>'odd')::double end"],
-    ["length(_kafka_extra->>'odd')", "case when not abs((j->>'odd')::double) < 1e18 then length(j->>'odd') end"],
-    [f"length({MIXED[0]})", f"length({MIXED[1]})"],
+    ["odd", "(j->>'odd')::double"],
+    ["huge", "(j->>'huge')::hugeint"],
+    ["(huge % 1000)", "(j->>'huge')::hugeint % 1000"],
+    ["quoted", "(j->>'quoted')::double"],
+    *([f"hash({name}) % 1000", f"hash(j->>'{name}') % 1000"] for name in ("mixed", "code")),
 ]
 
 
@@ -50,8 +51,11 @@ def generate(rng: random.Random, index: int) -> Row:
         "lines": [{"weight": number(rng, 0.01)} for _ in range(rng.randrange(3))],
         "stock": {f"p{rng.randrange(5000)}": number(rng, 0.01) for _ in range(rng.randrange(3))},
         "by_user": {str(rng.randrange(10**6)): {"visits": number(rng, 0.01)} for _ in range(rng.randrange(3))},
-        "odd": rng.choice([math.nan, math.inf, 2**64]) if rng.random() < 0.05 else number(rng, 0.02),
-        "mixed": rng.choice([7, 42, "n/a", True]),
+        "odd": rng.choice([math.nan, math.inf]) if rng.random() < 0.05 else number(rng, 0.02),
+        "huge": 2**64 + index if rng.random() < 0.05 else index,
+        "quoted": str(number(rng, 0.1)) if rng.random() < 0.05 else number(rng, 0),
+        "mixed": rng.choice([7, 42, "n/a", True, {"a": [1]}]),
+        "code": f"{index:05}" if rng.random() < 0.05 else index,
     }
     optional = {name: None if rng.random() < 0.1 else value for name, value in optional.items() if rng.random() > 0.1}
     times: Row = {f"at_{unit}": seconds * factor for unit, factor in UNITS.items()}
@@ -67,7 +71,9 @@ def compare(lake: Lake, table: str, lines: list[str]) -> None:
         aggregates = ", ".join(f"count({it[side]}), sum({it[side]})::double, max({it[side]})::double" for it in NUMBERS)
         results.append(duckdb.execute(f"SELECT {aggregates} FROM {source}").fetchone())
     for position, (ours, theirs) in enumerate(zip(*results, strict=True)):
-        assert ours == theirs, (table, NUMBERS[position // 3], ours, theirs)
+        assert repr(ours) == repr(theirs), (table, NUMBERS[position // 3], ours, theirs)
+    hidden = duckdb.execute(f"SELECT _kafka_extra FROM lake.ottla.{table} WHERE regexp_matches(_kafka_extra, ':[^[{{]')").fetchall()
+    assert not hidden, (table, hidden)
     report = lake.report(table)
     assert len(lake.rows(table)) == len(lines) and report["invalid_records"] == 0 and report["files"] < 12, report
 
@@ -76,6 +82,8 @@ def orders_and_commits(lake: Lake, rng: random.Random) -> None:
     records = [json.dumps(generate(rng, index)) for index in range(400)]
     for table, settings in [("early_types", [TYPES]), ("late_types", []), ("upserts", [TYPES, "mode=upsert"])]:
         rng.shuffle(records)
+        # A field whose first commit has only numbers in quotes is text.
+        records.insert(0, records.pop(next(index for index, it in enumerate(records) if isinstance(json.loads(it).get("quoted"), int))))
         keys = [str(rng.randrange(250) if "mode=upsert" in settings else index) for index in range(len(records))]
         lake.ottla("topic", "create", table, "-n", "1")
         lake.ottla("table", "enable", table, *settings)

@@ -124,7 +124,7 @@ def plain_json(lake: Lake) -> None:
     rows = lake.flushed_rows("plain")
     nulls = dict.fromkeys(["value", "a", "any"])
     assert_same(own(rows), [nulls | {"value": '{"a": 1.10}'}, nulls | {"a": {"number": 2.0, "string": None}, "any": '{"b":[1,null]}'}, nulls], "plain")
-    assert (rows[2]["_kafka_error"], rows[2]["_kafka_extra"]) == (None, '{"a":true}') and rows[1]["_kafka_extra"] == '{"unknown":[{}]}'
+    assert (rows[2]["_kafka_error"], rows[2]["_kafka_extra"]) == (None, '{"a":{"boolean":true}}') and rows[1]["_kafka_extra"] == '{"unknown":[{}]}'
 
 
 def declared_json(lake: Lake) -> None:
@@ -148,16 +148,14 @@ def inferred_json(lake: Lake) -> None:
     write(lake, "inferred", [json.dumps(it).encode() for it in later])
     rows, nulls = lake.flushed_rows("inferred"), dict.fromkeys(["id", "price", "n", "tags", "user", "items", "value"])
     expected: list[Row] = [
-        {"id": 1, "price": 10.0, "n": 1, "tags": []},
-        {"id": 2**62, "price": 10.5, "tags": ["a", None], "user": {"name": "x", "age": None}},
-        {"n": 0.5, "user": {"name": None, "age": 7}, "items": [{"a": True, "b": None}, {"a": None, "b": 1}]},
+        {"id": "1", "price": "10", "n": 1, "tags": []},
+        {"id": str(2**62), "price": "10.5", "tags": ["a", "1"], "user": {"name": "x", "age": None}},
+        {"id": "three", "price": str(2**62), "n": 0.5, "user": {"name": "{}", "age": 7}, "items": [{"a": True, "b": None}, {"a": None, "b": 1}]},
         {"n": 2.0},
         {"value": "text"},
     ]
     assert_same(own(rows), [nulls | it for it in expected], "inferred")
-    extras = [row["_kafka_extra"] and json.loads(row["_kafka_extra"]) for row in rows]
-    assert extras == [None, {"tags": {"1": 1}}, {"id": "three", "price": 2**62, "user": {"name": {}}}, None, None], extras
-    assert "_kafka_extra" in str(lake.report("inferred")["notes"])
+    assert not any(row["_kafka_extra"] for row in rows), rows
 
 
 def connect_envelope(lake: Lake) -> None:
@@ -183,6 +181,8 @@ def connect_envelope(lake: Lake) -> None:
     assert [row["body"] for row in commit(*[("u", 1, gone), ("u", 2, gone)] * 100)] == ["a", "b"]
     assert [row["body"] for row in commit(("c", 4, "d"), ("t", None, None), ("c", 2, "e"))] == ["e"]
     assert lake.report("envelopes")["invalid_records"] == 0
+    lake.ottla("config", "set", "topic:envelopes", "ottla.table.invalid=skip")
+    assert [row["body"] for row in commit(("u", 5, gone))] == ["e"] and lake.report("envelopes")["invalid_records"] == 1
 
 
 def connect_types(lake: Lake) -> None:
@@ -194,11 +194,13 @@ def connect_types(lake: Lake) -> None:
     encoded = {"day": "int", "at": "long", "clock": "int", "zoned": "string"}
     annotated = [(name, ["null", {"type": encoded[name], "connect.name": f"io.debezium.time.{names[name]}"}]) for name in names]
     decimal = record(("scale", "int"), ("value", "bytes"), name="Variable") | {"connect.name": "io.debezium.data.VariableScaleDecimal"}
-    properties = {name: {"type": "string" if name == "zoned" else "integer", "title": f"io.debezium.time.{names[name]}"} for name in names}
+    properties: Row = {name: {"type": "string" if name == "zoned" else "integer", "title": f"io.debezium.time.{names[name]}"} for name in names}
+    variable = {"type": "object", "title": decimal["connect.name"], "properties": {"scale": {"type": "integer"}, "value": {"type": "string"}}}
+    properties["paid"] = variable
     head = b"\0" + lake.registry().register_schema("titled-value", Schema(json.dumps({"properties": properties}), "JSON")).to_bytes(4)
     topics = {
-        "named": ([avro(lake, "named", record(*annotated, ("paid", decimal)))(value | {"paid": {"scale": 2, "value": b"\x07\xcf"}})], [expected | {"paid": "19.99"}]),
-        "titled": ([head + json.dumps(value).encode()], [expected]),
+        "named": ([avro(lake, "named", record(*annotated, ("paid", decimal)))(value | {"paid": {"scale": 3, "value": b"\x4e\x1f"}})], [expected | {"paid": Decimal("19.999")}]),
+        "titled": ([head + json.dumps(value | {"paid": {"scale": 3, "value": "Th8="}}).encode()], [expected | {"paid": Decimal("19.999")}]),
     }
     for topic, (records, rows) in topics.items():
         lake.ottla("topic", "create", topic, "-n", "1")
@@ -208,7 +210,7 @@ def connect_types(lake: Lake) -> None:
         found = lake.ottla("sql", f"select day, year(day), at > '2022-01-08', hour(zoned) from {topic}", "-o", "csv")
         assert found.splitlines()[1] == "2022-01-08,2022,true,0", found
         assert json.loads(lake.ottla("consume", topic))["day"] == 19000
-    assert lake.ottla("sql", "select sum(paid), max(paid.scale) from named", "-o", "csv").splitlines()[1] == "19.99,2"
+    assert lake.ottla("sql", "select sum(paid), max(paid.scale) from named", "-o", "csv").splitlines()[1] == "19.999,3"
 
     lake.ottla("topic", "create", "unnamed", "-n", "1")
     write(lake, "unnamed", [avro(lake, "unnamed", record(*encoded.items()))(value)])
@@ -218,7 +220,7 @@ def connect_types(lake: Lake) -> None:
 
 
 def odd_values(lake: Lake) -> None:
-    """An update with a value that its column cannot hold still updates the other columns."""
+    """Values that their declared types cannot hold widen the columns."""
     schema = {"properties": {"n": {"type": "integer"}, "x": {"type": "number"}, "s": {"type": "string"}}}
     head = b"\0" + lake.registry().register_schema("odd-value", Schema(json.dumps(schema), "JSON")).to_bytes(4)
     lake.registry().set_compatibility("odd-value", "NONE")
@@ -229,8 +231,9 @@ def odd_values(lake: Lake) -> None:
     values: list[bytes | None] = [head + b'{"n": 1, "x": 1, "s": "old"}', head + b'{"n": 18446744073709551615, "x": NaN, "s": "new"}', invalid_uuid]
     write(lake, "odd", values, key=["a", "a", "b"])
     lake.ottla("table", "enable", "odd", "mode=upsert")
-    found = [(row["s"], row["_kafka_extra"]) for row in lake.flushed_rows("odd")]
-    assert found == [("new", '{"n":18446744073709551615,"x":"NaN"}'), ("avro", '{"id":"none"}')], found
+    rows = lake.flushed_rows("odd")
+    assert_same(own(rows), [{"n": 2**64 - 1, "x": "NaN", "s": "new", "id": None}, {"n": None, "x": None, "s": "avro", "id": "none"}], "odd")
+    assert not any(row["_kafka_extra"] for row in rows), rows
 
 
 def placeholders_after_a_schema_change(lake: Lake) -> None:
@@ -249,6 +252,19 @@ def placeholders_after_a_schema_change(lake: Lake) -> None:
     write(lake, "widened", events, key=[str(id) for id in range(len(arrays))] * 3)
     lake.ottla("table", "enable", "widened", "mode=upsert", "unwrap=debezium", "key=string", "partition.by=bucket(2, id)")
     assert_same(own(lake.flushed_rows("widened")), [{"id": id, "numbers": numbers, "body": "new"} for id, numbers in enumerate(arrays)], "widened")
+
+
+def a_commit_waits_for_the_end_of_a_key_change(lake: Lake) -> None:
+    def send(key: str, op: str, body: str, header: str) -> None:
+        write(lake, "rekeyed", [json.dumps({"op": op, "after": {"body": body}}).encode()], key=[key], headers=[[(header, b"")]])
+
+    lake.ottla("topic", "create", "rekeyed", "-n", "1")
+    send("old", "c", "large", "other")
+    lake.ottla("table", "enable", "rekeyed", "mode=upsert", "unwrap=debezium", "key=string", "commit.ms=100")
+    send("old", "d", "", "__debezium.newkey")
+    until(lambda: "change of a primary key" in str(lake.report("rekeyed")), 30, "the table waits")
+    send("new", "c", "__debezium_unavailable_value", "__debezium.oldkey")
+    assert [(row["_kafka_key"], row["body"]) for row in lake.flushed_rows("rekeyed")] == [("new", "large")]
 
 
 def keys_in_two_partitions(lake: Lake) -> None:
@@ -370,6 +386,7 @@ def main() -> None:
         connect_types(lake)
         odd_values(lake)
         placeholders_after_a_schema_change(lake)
+        a_commit_waits_for_the_end_of_a_key_change(lake)
         keys_in_two_partitions(lake)
         moved_directory(lake)
 
