@@ -1,8 +1,8 @@
 //! The state that all features of a node share.
 
 use std::fmt;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, Ordering};
-use std::sync::{Arc, OnceLock, Weak};
 
 use config::{Config, keys};
 use controller::{BrokerRegistration, Controller};
@@ -26,7 +26,7 @@ use crate::reader::PartitionReader;
 use crate::response_memory::ResponseMemory;
 use crate::restored_logs::RestoredLogs;
 use crate::retention_time::RetentionTime;
-use crate::table_topics::Finisher;
+use crate::table_topics::TableService;
 
 /// A node that has joined its cluster. A controller-only node has one too, but leads and follows no partitions.
 pub struct Node {
@@ -47,8 +47,7 @@ pub struct Node {
     pub end_offsets: EndOffsets,
     pub retention_time: RetentionTime,
     pub restored_logs: RestoredLogs,
-    /// The service that writes tables, once it exists.
-    pub tables: OnceLock<Weak<dyn Finisher>>,
+    pub tables: TableService,
 
     pub controller: Arc<Controller>,
     pub controller_channel: Arc<ControllerChannel>,

@@ -1,7 +1,7 @@
 //! The rules for topics that have an Iceberg table. They are here, because `admin` and the logs enforce them.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Weak};
+use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 
 use config::keys::topic::OTTLA_TABLE_KEY;
@@ -9,19 +9,18 @@ use config::table::{Decoding, TableSettings};
 use config::{Config, topic_log_config};
 use futures_util::future::BoxFuture;
 use metadata::{ConfigImage, ConfigResource, MetadataImage, TableState};
-use model::{ApiError, ErrorCode, clamp};
+use model::{ApiError, BrokerId, ErrorCode, clamp};
 use protocol::FeatureLevel;
 use storage::log::Hold;
 use tokio::time::Instant;
 
-use crate::Node;
 use crate::topics::may_be_tiered;
 
 /// How long a request waits for a table if it has no timeout of its own, and at most. Kafka's clients give up on a response after 30 seconds.
 const FINISH_TIME: Duration = Duration::from_secs(10);
 const FINISH_TIME_MAX: Duration = Duration::from_secs(20);
 
-/// The part of the `tables` service that [`finish`] needs.
+/// The part of the `tables` service that [`TableService::finish`] needs.
 pub trait Finisher: Send + Sync {
     fn finish<'a>(
         &'a self,
@@ -39,28 +38,37 @@ pub enum Unfinished {
     Stopped,
 }
 
-/// Flushes the topic's table, if it has an enabled one, and waits until that has the records before `ends`, or without them all committed ones.
-/// `ends` has offsets by partition. A third of the request's `timeout_ms` is left for its other work.
-///
-/// # Errors
-/// The table lacks some of the records.
-pub async fn finish(
-    node: &Node,
-    topic: &str,
-    ends: Option<BTreeMap<i32, i64>>,
-    timeout_ms: i32,
-) -> Result<(), Unfinished> {
-    let Some(tables) = node.tables.get().and_then(Weak::upgrade) else { return Ok(()) };
-    let wait = if timeout_ms > 0 { clamp::timeout(timeout_ms) * 2 / 3 } else { FINISH_TIME };
-    tables.finish(topic, ends, Instant::now() + wait.min(FINISH_TIME_MAX)).await
+/// The service that writes tables, which is created after the node.
+#[derive(Debug, Default)]
+pub struct TableService(OnceLock<Weak<dyn Finisher>>);
+
+impl TableService {
+    pub fn attach(&self, service: Weak<dyn Finisher>) {
+        assert!(self.0.set(service).is_ok(), "the service is attached once");
+    }
+
+    /// Flushes the topic's table, if it has an enabled one, and waits until that has the records before `ends`, or without them all committed ones.
+    /// `ends` has offsets by partition. A third of the request's `timeout_ms` is left for its other work.
+    ///
+    /// # Errors
+    /// The table lacks some of the records.
+    pub async fn finish(
+        &self,
+        topic: &str,
+        ends: Option<BTreeMap<i32, i64>>,
+        timeout_ms: i32,
+    ) -> Result<(), Unfinished> {
+        let Some(tables) = self.0.get().and_then(Weak::upgrade) else { return Ok(()) };
+        let wait = if timeout_ms > 0 { clamp::timeout(timeout_ms) * 2 / 3 } else { FINISH_TIME };
+        tables.finish(topic, ends, Instant::now() + wait.min(FINISH_TIME_MAX)).await
+    }
 }
 
 /// Returns the time within which compaction must erase a topic's deleted values, if it has such a deadline.
 #[must_use]
-pub fn erasure_deadline(node: &Node, topic: &str) -> Option<Duration> {
-    let image = node.image();
+pub fn erasure_deadline(config: &Config, image: &MetadataImage, topic: &str) -> Option<Duration> {
     let overrides = image.configs(&ConfigResource::topic(topic))?;
-    let log = topic_log_config(&node.config, &image.dynamic_broker_configs(node.node_id), overrides);
+    let log = topic_log_config(config, &image.dynamic_broker_configs(BrokerId(config.node_id())), overrides);
     (log.cleanup_policy.compact && log.max_compaction_lag_ms < i64::MAX)
         .then(|| clamp::timeout(log.max_compaction_lag_ms))
 }

@@ -20,7 +20,8 @@ const COMMITS_PER_DEADLINE: u32 = 16;
 const STEPS_PER_DEADLINE: u32 = 4;
 
 pub(crate) fn deadline(node: &Node, topic: &str) -> Option<Duration> {
-    table_topics::erasure_deadline(node, topic).map(|deadline| deadline.max(DEADLINE_MIN))
+    table_topics::erasure_deadline(&node.config, &node.image(), topic)
+        .map(|deadline| deadline.max(DEADLINE_MIN))
 }
 
 /// Returns the settings of an enabled table, with its times shortened to meet the deadline.
@@ -63,6 +64,6 @@ fn all_steps_together_meet_the_deadline() {
         let settings = within(slow, deadline);
         let until_committed = settings.commit_interval + deadline / COMMITS_PER_DEADLINE;
         let until_purged = until_committed + deadline / STEPS_PER_DEADLINE + settings.commit_interval;
-        assert!(until_purged + crate::upkeep::cleanup_time(&settings) < deadline, "{deadline:?}");
+        assert!(until_purged + crate::sweep::cleanup_time(&settings) < deadline, "{deadline:?}");
     }
 }

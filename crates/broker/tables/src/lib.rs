@@ -75,7 +75,7 @@ impl Tables {
         let host = Arc::new(Host::new(node, registry));
         let catalog = Arc::new(Catalog::new(&host));
         let tables = Arc::new(Self { directory: Directory::default(), catalog, host });
-        node.tables.get_or_init(|| Arc::<Self>::downgrade(&tables));
+        node.tables.attach(Arc::<Self>::downgrade(&tables));
         tables
     }
 

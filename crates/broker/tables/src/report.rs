@@ -12,7 +12,7 @@ use node::{clock, table_topics};
 use crate::directory::Entry;
 use crate::host::NodeCall;
 use crate::runner::Status;
-use crate::upkeep::cleanup_time;
+use crate::sweep::cleanup_time;
 use crate::{Tables, erasure, source};
 
 pub(crate) fn waiting_reason(table: &str) -> String {

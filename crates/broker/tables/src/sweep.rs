@@ -5,9 +5,11 @@
 
 use std::collections::HashSet;
 use std::sync::Arc;
+use std::time::Duration;
 
+use config::table::TableSettings;
 use futures_util::future::BoxFuture;
-use model::Millis;
+use model::{Millis, clamp};
 use node::clock;
 use remote_store::FileStore;
 use table_format::maintenance::Sweep;
@@ -20,6 +22,8 @@ use crate::uploader::CONCURRENCY;
 
 /// No upload takes this long.
 const UPLOAD_MS_MAX: i64 = 3_600_000;
+const SWEEPS_PER_RETENTION: u32 = 8;
+const SWEEP_INTERVAL_MIN: Duration = Duration::from_secs(1);
 
 /// Returns the number of unused files that it leaves alone. An outdated `table` only makes it keep more.
 pub(crate) async fn run(
@@ -62,4 +66,15 @@ pub(crate) async fn delete(store: &FileStore, urls: Vec<String>) -> Result<(), F
         all(jobs).await?;
     }
     Ok(())
+}
+
+/// Returns the longest that a running table keeps a file after a commit has replaced it. The snapshots expire, and then a sweep follows.
+/// Each of the two waits for its interval, and for the next round.
+pub(crate) fn cleanup_time(settings: &TableSettings) -> Duration {
+    let step = sweep_interval(settings.snapshot_retention_ms).saturating_add(settings.commit_interval);
+    clamp::timeout(settings.snapshot_retention_ms).saturating_add(step.saturating_mul(2))
+}
+
+pub(crate) fn sweep_interval(retention_ms: i64) -> Duration {
+    (clamp::timeout(retention_ms) / SWEEPS_PER_RETENTION).max(SWEEP_INTERVAL_MIN)
 }

@@ -6,7 +6,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use config::table::TableSettings;
-use model::clamp;
 use node::clock;
 use supervisor::Task;
 use table_format::maintenance::{files_to_compact, files_to_purge, is_expiry_due};
@@ -18,14 +17,12 @@ use crate::copying::Copying;
 use crate::erasure;
 use crate::fault::Fault;
 use crate::round::{Cache, Round, RunningSweep, Schedule};
-use crate::sweep::{self, delete};
+use crate::sweep::{self, delete, sweep_interval};
 
 const COMPACTIONS_PER_ROUND: usize = 4;
 const RETRY_DELAY: Duration = Duration::from_secs(30);
-/// A sweep follows after this many commits, or after this part of the snapshots' retention.
+/// A sweep follows after this many commits, or after its interval.
 const SWEEP_COMMITS: u64 = 200;
-const SWEEPS_PER_RETENTION: u32 = 8;
-const SWEEP_INTERVAL_MIN: Duration = Duration::from_secs(1);
 
 impl Round<'_> {
     /// Expires, compacts and sweeps as far as it is due. A failure does not hold up the records.
@@ -181,17 +178,6 @@ impl Round<'_> {
 fn is_sweep_due(swept: u64, commit: u64, elapsed: Duration, retention_ms: i64) -> bool {
     commit / SWEEP_COMMITS > swept / SWEEP_COMMITS
         || commit > swept && elapsed >= sweep_interval(retention_ms)
-}
-
-/// Returns the longest that a running table keeps a file after a commit has replaced it. The snapshots expire, and then a sweep follows.
-/// Each of the two waits for its interval, and for the next round.
-pub(crate) fn cleanup_time(settings: &TableSettings) -> Duration {
-    let step = sweep_interval(settings.snapshot_retention_ms).saturating_add(settings.commit_interval);
-    clamp::timeout(settings.snapshot_retention_ms).saturating_add(step.saturating_mul(2))
-}
-
-fn sweep_interval(retention_ms: i64) -> Duration {
-    (clamp::timeout(retention_ms) / SWEEPS_PER_RETENTION).max(SWEEP_INTERVAL_MIN)
 }
 
 #[test]

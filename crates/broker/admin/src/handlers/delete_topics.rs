@@ -134,7 +134,7 @@ async fn unfinished_tables(
         }
     }
     let refusals = tables.into_iter().map(|(topic, (id, table))| async move {
-        let cause = match table_topics::finish(node, &topic, None, timeout_ms).await.err()? {
+        let cause = match node.tables.finish(&topic, None, timeout_ms).await.err()? {
             Unfinished::Behind => format!("has not caught up yet. Run `ottla table flush {table}`, and try again"),
             Unfinished::Stopped => format!("is stopped, and lacks records. See `ottla table describe {table}`"),
         };

@@ -59,8 +59,7 @@ pub(super) async fn wait(context: &RequestContext, request: &impl DisablesTables
             && table_topics::settings(&node.config, &node.image(), topic).is_some()
             && context.may_quietly(Operation::AlterConfigs, ResourceType::Topic, topic)
     });
-    let finishing: Vec<_> =
-        topics.iter().map(|topic| table_topics::finish(node, topic, None, NO_TIMEOUT)).collect();
+    let finishing: Vec<_> = topics.iter().map(|topic| node.tables.finish(topic, None, NO_TIMEOUT)).collect();
     join_all(finishing).await;
 }
 

@@ -147,7 +147,7 @@ async fn wait_for_table(
             Err(error) => *deletion = Err(error.error_code()),
         }
     }
-    let error = match table_topics::finish(node, topic, Some(ends.clone()), timeout_ms).await {
+    let error = match node.tables.finish(topic, Some(ends.clone()), timeout_ms).await {
         Ok(()) => return,
         Err(Unfinished::Behind) => ErrorCode::RequestTimedOut,
         Err(Unfinished::Stopped) => ErrorCode::PolicyViolation,

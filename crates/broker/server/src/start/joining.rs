@@ -55,7 +55,7 @@ pub(super) async fn join(
         end_offsets: EndOffsets::new(&live, &replicas),
         retention_time,
         restored_logs: node::restored_logs::RestoredLogs::default(),
-        tables: std::sync::OnceLock::new(),
+        tables: node::table_topics::TableService::default(),
         live,
         log_manager,
         replicas,
