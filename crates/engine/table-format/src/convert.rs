@@ -10,7 +10,7 @@ use schema_formats::json::Json;
 use schema_formats::shape::{Member, Shape};
 use schema_formats::value::{Event, Scalar, Visitor};
 
-use crate::batch::{Batch, Upserts};
+use crate::batch::{Batch, Origin, Upserts};
 use crate::debezium::{self, Operation};
 use crate::evolution::Binding;
 use crate::extra::{self, EXTRA_COLUMN};
@@ -30,14 +30,6 @@ const KEY_CHANGE_BYTES: usize = 4_096;
 const REASON_CHARS_MAX: usize = 300;
 /// Values that inference sees before it adds columns: a table's first ones, and further ones after each change.
 const SAMPLES_MAX: usize = 1_000;
-
-/// Where a record is in its topic.
-#[derive(Clone, Copy, Debug)]
-pub struct Origin {
-    pub partition: i32,
-    pub offset: i64,
-    pub timestamp_ms: i64,
-}
 
 /// Ottla's own columns.
 struct Own {

@@ -50,9 +50,9 @@ mod toast;
 mod tree;
 
 pub use attempt::Attempt;
-pub use batch::Batch;
+pub use batch::{Batch, Origin};
 pub use checkpoint::{Checkpoint, Position};
-pub use convert::{Converter, Origin};
+pub use convert::Converter;
 pub use draft::{Change, Draft, Prepared};
 pub use index::KeyIndex;
 pub use key_map::{NewScratch, Scratch};
