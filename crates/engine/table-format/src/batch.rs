@@ -2,18 +2,11 @@
 
 use hashbrown::HashMap;
 
+use crate::checkpoint::Origin;
 use crate::key_map::{KeyHash, Stamp};
 use crate::partition::Partition;
 use crate::rows::Rows;
 use crate::toast::{Previous, Unavailable, placeholders};
-
-/// Where a record is in its topic.
-#[derive(Clone, Copy, Debug)]
-pub struct Origin {
-    pub partition: i32,
-    pub offset: i64,
-    pub timestamp_ms: i64,
-}
 
 /// Estimated memory to track one row with placeholders.
 const UNAVAILABLE_BYTES: usize = 216;

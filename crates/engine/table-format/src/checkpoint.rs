@@ -30,6 +30,14 @@ pub struct Position {
     pub leader_epoch: i32,
 }
 
+/// Where a record is in its topic.
+#[derive(Clone, Copy, Debug)]
+pub struct Origin {
+    pub partition: i32,
+    pub offset: i64,
+    pub timestamp_ms: i64,
+}
+
 impl Position {
     /// The position in a partition of which nothing was read yet.
     pub const NONE: Self = Self::at(-1);

@@ -10,7 +10,8 @@ use schema_formats::json::Json;
 use schema_formats::shape::{Member, Shape};
 use schema_formats::value::{Event, Scalar, Visitor};
 
-use crate::batch::{Batch, Origin, Upserts};
+use crate::batch::{Batch, Upserts};
+use crate::checkpoint::Origin;
 use crate::debezium::{self, Operation};
 use crate::evolution::Binding;
 use crate::extra::{self, EXTRA_COLUMN};

@@ -50,8 +50,8 @@ mod toast;
 mod tree;
 
 pub use attempt::Attempt;
-pub use batch::{Batch, Origin};
-pub use checkpoint::{Checkpoint, Position};
+pub use batch::Batch;
+pub use checkpoint::{Checkpoint, Origin, Position};
 pub use convert::Converter;
 pub use draft::{Change, Draft, Prepared};
 pub use index::KeyIndex;

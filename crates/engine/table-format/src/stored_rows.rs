@@ -10,7 +10,7 @@ use std::sync::Arc;
 use hashbrown::HashMap;
 
 use crate::batch::Batch;
-use crate::batch::Origin;
+use crate::checkpoint::Origin;
 use crate::index::{KeyIndex, Location};
 use crate::manifest::FileInfo;
 use crate::partition::Partition;

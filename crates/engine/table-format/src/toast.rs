@@ -6,7 +6,7 @@
 //! A change of the primary key arrives as a deletion and a creation, and the value is in the deleted row. That is known only if the topic
 //! has one partition, where the two are consecutive. A placeholder without a value is never stored.
 
-use crate::batch::Origin;
+use crate::checkpoint::Origin;
 use crate::key_map::KeyHash;
 use crate::rows::{Cell, Column, Rows};
 
