@@ -227,7 +227,7 @@ fn round(args: &[Value<'_>], _: &Budget) -> Output {
     let rounded = if digits < 0 { (number / unit).round() * unit } else { (number * unit).round() / unit };
     Ok(Value::Float(match rounded.is_finite() {
         true => rounded,
-        false if digits < 0 => 0.0,
+        false if digits < 0 && number.is_finite() => 0.0,
         false => number,
     }))
 }

@@ -18,6 +18,10 @@ fn arithmetic_is_that_of_duckdb() {
             ("1 / 2, 7 // 2, -7 // 2, 10.5 % 2, 0.1 + 0.2, 'a' || 1 + 2", "0.5 3 -3 0.5 0.3 a3"),
             ("price::decimal(18, 2) * qty, price::decimal(18, 2) * qty >= 2.97", "2.97 true"),
             ("2.5::int, 2.5e0::int, '2.5'::int, 1.23456::decimal", "3 2 3 1.235"),
+            (
+                "round('nan'::double, -2), list_contains(json('[]'), null), typeof(floor(1.5))",
+                "NaN false DECIMAL",
+            ),
             ("day - 90, day - date '2026-06-01', date(at)", "2026-04-02 30 2026-07-01"),
             ("at - timestamp '2026-06-29 09:30', epoch_ms(at - day)", "2 days 00:30:00 36000000"),
             (
