@@ -13,9 +13,10 @@ use crate::evolution::Columns;
 use crate::maintenance::{EXPIRY, expired_snapshots, manifests_to_rewrite};
 use crate::manifest::{Content, DataFile, FileInfo, Manifest, ManifestWriter, write_list};
 use crate::metadata::{Commit, REWRITE_SCHEMA, Snapshot, TableMetadata};
+use crate::misfit_search::MisfitSearch;
 use crate::partition::Specs;
 use crate::retyping::{Flaw, Remedy, Retyping};
-use crate::rewrite::{Copier, MisfitSearch};
+use crate::rewrite::Copier;
 use crate::sink::Sink;
 
 /// What one commit does to a table.

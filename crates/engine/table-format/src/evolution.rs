@@ -9,14 +9,11 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 
-use config::table::FieldTypes;
 use hashbrown::HashMap;
 use schema_formats::shape::{Member, Shape};
 
 use crate::casts::Cast;
-use crate::extra::EXTRA_COLUMN;
 use crate::misfits::Misfits;
-use crate::rewrite::bind_stored;
 use crate::rows::{Rows, Values, field_id};
 use crate::schema::{DECIMAL_DIGITS_MAX, EXACT_MAX, Field, Primitive, Schema, Type};
 
@@ -153,24 +150,6 @@ impl Columns {
     /// Returns the name in the records of the field for which a column was added, or `None` for Ottla's own columns.
     pub(crate) fn source_name(&self, field: &Field) -> Option<String> {
         self.keys_of(field).iter().find_map(|key| key.strip_prefix('.')).map(str::to_owned)
-    }
-
-    /// Returns the field id of the extra column, if the table has it.
-    pub(crate) fn extra_id(&self) -> Option<i32> {
-        self.schema.fields.iter().rfind(|field| field.name == EXTRA_COLUMN).map(|field| field.id)
-    }
-
-    /// Notes what the rows of new records mean for a later rewrite: their large integers, and the values that their columns have refused.
-    pub(crate) fn note_rows(&mut self, rows: &Rows) {
-        self.note_large_integers(rows);
-        let ids: Vec<Option<i32>> = rows.schema.columns().iter().map(|column| field_id(column)).collect();
-        let position = self.extra_id().and_then(|extra| ids.iter().position(|id| *id == Some(extra)));
-        let extra = position.map(|position| &rows.columns[position]);
-        if let Some(extra) = extra.filter(|extra| extra.definitions.contains(&extra.defined)) {
-            let ids: HashSet<i32> = ids.into_iter().flatten().collect();
-            let binding = bind_stored(self, &FieldTypes::default(), &|id| ids.contains(&id));
-            self.misfits.note_column(&binding, extra, true, |_| true);
-        }
     }
 
     /// Notes the columns in which these rows have [large integers](Self::large_integers).

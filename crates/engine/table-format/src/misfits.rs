@@ -9,8 +9,6 @@ use schema_formats::parse_json;
 use serde::{Deserialize, Serialize};
 
 use crate::casts::quoted_number;
-use crate::evolution::{Binding, Target};
-use crate::rows::{Cell, Column};
 use crate::scalars::is_double;
 use crate::schema::{DECIMAL_DIGITS_MAX, Primitive};
 
@@ -30,55 +28,8 @@ pub(crate) struct Needs {
     digits: Option<(usize, usize)>,
 }
 
-impl Misfits {
-    /// Notes the cells of an extra column that are in rows for which `is_live` holds.
-    pub(crate) fn note_column(
-        &mut self,
-        binding: &Binding,
-        extra: &Column,
-        is_refused: bool,
-        is_live: impl Fn(usize) -> bool,
-    ) {
-        for (row, (.., cell)) in extra.entries().enumerate() {
-            if let Some(Cell::Bytes(text)) = cell.filter(|_| is_live(row))
-                && let Ok(json) = parse_json(text)
-            {
-                self.note(binding, &json, is_refused);
-            }
-        }
-    }
-
-    /// Notes the parts of `extra` that have a column.
-    pub(crate) fn note(&mut self, binding: &Binding, extra: &Json, is_refused: bool) {
-        let is_position = |(name, _): &(String, Json)| name.parse::<usize>().is_ok();
-        match (&binding.target, extra) {
-            (_, Json::Null) => {}
-            (Target::Struct(members), Json::Object(parts)) => {
-                for (name, part) in parts {
-                    members.find(name, 0).inspect(|(_, member)| self.note(member, part, is_refused));
-                }
-            }
-            (Target::Map(_, inner), Json::Object(parts)) => {
-                parts.iter().for_each(|(_, part)| self.note(inner, part, is_refused));
-            }
-            (Target::List(inner), Json::Object(parts)) if parts.iter().all(is_position) => {
-                parts.iter().for_each(|(_, part)| self.note(inner, part, is_refused));
-            }
-            (Target::List(inner), Json::Array(items)) => {
-                items.iter().for_each(|item| self.note(inner, item, is_refused));
-            }
-            // PHP writes an empty object in this way. It has no value that a wider column would gain.
-            (Target::Struct(_) | Target::Map(..), Json::Array(items)) if items.is_empty() => {}
-            _ => {
-                let needs = Needs::of(extra, is_refused);
-                self.0.entry(binding.id).and_modify(|known| *known = known.and(needs)).or_insert(needs);
-            }
-        }
-    }
-}
-
 impl Needs {
-    fn of(json: &Json, is_refused: bool) -> Self {
+    pub(crate) fn of(json: &Json, is_refused: bool) -> Self {
         let text = match json {
             Json::Number(text) | Json::String(text) => &**text,
             Json::Bool(_) => "true",
@@ -101,7 +52,7 @@ impl Needs {
         }
     }
 
-    fn and(self, other: Self) -> Self {
+    pub(crate) fn and(self, other: Self) -> Self {
         Self {
             is_refused: self.is_refused || other.is_refused,
             fits_boolean: self.fits_boolean && other.fits_boolean,

@@ -5,8 +5,6 @@
 //! other columns ────────────────────────────────────────────────────────────────▶ unchanged
 //! ```
 
-use std::sync::Arc;
-
 use config::table::{FieldType, FieldTypes};
 use schema_formats::json::Json;
 use schema_formats::parse_json;
@@ -18,10 +16,7 @@ use crate::assembly::{self, Assembler};
 use crate::casts::Cast;
 use crate::evolution::{Binding, Columns, Members, ROW, Target};
 use crate::extra::{self, EXTRA_COLUMN, Scope};
-use crate::index::KeyIndex;
 use crate::metadata::TableMetadata;
-use crate::misfits::Misfits;
-use crate::reader::{ParquetFile, Span};
 use crate::retyping::record_name;
 use crate::rows::{Cell, Column, Rows, field_id};
 use crate::schema::{Field, Primitive, Type};
@@ -134,42 +129,6 @@ impl Rewrite {
         }
         self.writer.fill_row();
         self.writer.finish_row();
-        Ok(())
-    }
-}
-
-/// Finds the values that stored rows have in the extra column although their field has a column.
-#[derive(Debug)]
-pub struct MisfitSearch {
-    extra_id: i32,
-    binding: Binding,
-    pub(crate) found: Misfits,
-}
-
-impl MisfitSearch {
-    pub(crate) fn new(columns: &Columns) -> Option<Self> {
-        let extra_id = columns.extra_id()?;
-        let binding = bind_stored(columns, &FieldTypes::default(), &|_| true);
-        Some(Self { extra_id, binding, found: Misfits::default() })
-    }
-
-    /// Returns the bytes that [`Self::search`] needs, or `None` if the file lacks the column.
-    #[must_use]
-    pub fn range(&self, file: &ParquetFile, group: usize) -> Option<std::ops::Range<u64>> {
-        Some(file.range_of(group, std::iter::once(self.extra_id))).filter(|range| !range.is_empty())
-    }
-
-    /// Searches the rows of a row group that are not deleted.
-    pub fn search(
-        &mut self,
-        file: &ParquetFile,
-        (group, span): (usize, Span),
-        index: Option<&KeyIndex>,
-    ) -> Result<(), String> {
-        let Some(extra) = file.column(group, &Arc::new(span), self.extra_id)? else { return Ok(()) };
-        let live = index.map(|index| index.live_rows(&file.info.url, file.positions(group)));
-        let is_live = |row| live.as_ref().is_none_or(|live| matches!(live.get(row), Some(Some(_))));
-        self.found.note_column(&self.binding, &extra, false, is_live);
         Ok(())
     }
 }
