@@ -20,7 +20,7 @@ use crate::metadata::{OFFSET_COLUMN, PARTITION_COLUMN, TableMetadata};
 use crate::partition::{Partition, Spec, Specs, Transform};
 use crate::shred::RowWriter;
 use crate::source::{KEY_COLUMN, Part, Payload, Schemas, Sources, as_object};
-use crate::stored_rows::Unresolved;
+use crate::toast::Unresolved;
 use crate::tree::Tree;
 
 pub(crate) const KEY_HASH_COLUMN: &str = "_kafka_key_hash";

@@ -65,4 +65,5 @@ pub use retyping::{Flaw, Remedy};
 pub use rewrite::Copier;
 pub use sink::{Piece, Sink};
 pub use source::Schemas;
-pub use stored_rows::{IncompleteBatch, Unresolved};
+pub use stored_rows::IncompleteBatch;
+pub use toast::Unresolved;

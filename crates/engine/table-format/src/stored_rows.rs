@@ -10,14 +10,13 @@ use std::sync::Arc;
 use hashbrown::HashMap;
 
 use crate::batch::Batch;
-use crate::checkpoint::Origin;
 use crate::index::{KeyIndex, Location};
 use crate::manifest::FileInfo;
 use crate::partition::Partition;
 use crate::reader::{ParquetFile, Span};
 use crate::rows::{IndexedColumn, Rows, field_id};
 use crate::sink::Sink;
-use crate::toast::{Previous, Unavailable};
+use crate::toast::{Previous, Unavailable, Unresolved};
 
 /// A batch with placeholders, which holds its sink and index until it is written.
 #[derive(Debug)]
@@ -34,13 +33,6 @@ pub struct IncompleteBatch {
     complete: (Rows, Vec<Option<u32>>),
     row_group_bytes: usize,
     unresolved: Vec<Unresolved>,
-}
-
-/// A record that is left out, because the table lacks the value of its placeholder.
-#[derive(Debug)]
-pub struct Unresolved {
-    pub(crate) origin: Origin,
-    pub(crate) column: String,
 }
 
 impl IncompleteBatch {

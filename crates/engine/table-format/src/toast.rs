@@ -10,6 +10,13 @@ use crate::checkpoint::Origin;
 use crate::key_map::KeyHash;
 use crate::rows::{Cell, Column, Rows};
 
+/// A record that is left out, because the table lacks the value of its placeholder.
+#[derive(Debug)]
+pub struct Unresolved {
+    pub(crate) origin: Origin,
+    pub(crate) column: String,
+}
+
 const PLACEHOLDER: &[u8] = b"__debezium_unavailable_value";
 /// The placeholder in JSON without a schema if the column has bytes, in an `hstore`, and in an array of UUIDs.
 const SPELLINGS: [&[u8]; 5] = [
