@@ -6,8 +6,7 @@ use schema_formats::value::Scalar;
 use values::Decimal;
 
 use crate::rows::Cell;
-use crate::schema::{EXACT_MAX, Primitive};
-use crate::tree::{INT_DIGITS, LONG_DIGITS, decimal_bytes};
+use crate::schema::{EXACT_MAX, INT_DIGITS, LONG_DIGITS, Primitive, decimal_bytes};
 
 const MICROSECOND_NS: i128 = 1_000;
 const SECOND_NS: u128 = 1_000_000_000;

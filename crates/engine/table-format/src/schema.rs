@@ -8,6 +8,9 @@ use serde_json::{Map, Value};
 
 /// A double holds every integer up to this one.
 pub(crate) const EXACT_MAX: u64 = 1 << 53;
+/// The most digits that Parquet stores as an `int32`, and as an `int64`.
+pub(crate) const INT_DIGITS: usize = 9;
+pub(crate) const LONG_DIGITS: usize = 18;
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Schema {
@@ -252,4 +255,9 @@ impl TryFrom<String> for Primitive {
         let named = NAMES.iter().find(|(_, name)| *name == text).map(|(primitive, _)| *primitive);
         named.or_else(decimal).or_else(fixed).ok_or_else(|| format!("unsupported column type {text:.80}"))
     }
+}
+
+/// Returns the fewest bytes that hold every number of this many digits, with its sign.
+pub(crate) fn decimal_bytes(precision: usize) -> usize {
+    (10_i128.pow(precision as u32).ilog2() as usize + 2).div_ceil(8)
 }

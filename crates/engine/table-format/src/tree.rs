@@ -8,14 +8,11 @@ use parquet::errors::Result;
 use parquet::schema::types::{SchemaDescriptor, Type as Parquet, TypePtr};
 
 use crate::evolution::{FIELDS_MAX, ROW};
-use crate::schema::{Field, Primitive, Type};
+use crate::schema::{Field, INT_DIGITS, LONG_DIGITS, Primitive, Type, decimal_bytes};
 
 /// The field ids of a position delete file.
 pub(crate) const DELETED_PATH: i32 = 2_147_483_546;
 pub(crate) const DELETED_POSITION: i32 = 2_147_483_545;
-/// The most digits that Parquet stores as an `int32`, and as an `int64`.
-pub(crate) const INT_DIGITS: usize = 9;
-pub(crate) const LONG_DIGITS: usize = 18;
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Node {
@@ -169,11 +166,6 @@ fn leaf((id, name): (i32, &str), primitive: Primitive, repetition: Repetition) -
         }
     };
     builder.build()
-}
-
-/// Returns the fewest bytes that hold every number of this many digits, with its sign.
-pub(crate) fn decimal_bytes(precision: usize) -> usize {
-    (10_i128.pow(precision as u32).ilog2() as usize + 2).div_ceil(8)
 }
 
 pub(crate) fn position_deletes() -> Result<Arc<SchemaDescriptor>> {
