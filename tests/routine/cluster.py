@@ -62,7 +62,8 @@ class RackCluster(Cluster):
     def properties(self, node: int) -> dict[str, object]:
         properties = super().properties(node) | {"broker.rack": RACKS[node]}
         if not self.kafka:
-            del properties["controller.quorum.voters"]
+            for key in ("controller.quorum.voters", "default.replication.factor", "min.insync.replicas"):
+                del properties[key]
             properties["controller.quorum.bootstrap.servers"] = self.addresses(9093)
             properties["ottla.metrics.listener"] = wire.host_port(self.address(node, 9644))
             properties["ottla.registry.listener"] = wire.host_port(self.address(node, 8081))
