@@ -1,7 +1,6 @@
 //! Detects listeners that undermine the security of the others.
 
-use std::net::IpAddr;
-
+use super::listeners::is_loopback;
 use super::{CONTROLLER, ClientAuth, Config, Listener, MetricsAccess, TlsConfig, keys};
 
 impl Config {
@@ -24,18 +23,6 @@ impl Config {
         listeners.retain(|listener| !listener.protocol.has_sasl() && !needs_certificate(listener));
         listeners
     }
-}
-
-impl Listener {
-    /// Returns whether only this machine can connect.
-    #[must_use]
-    pub fn is_loopback(&self) -> bool {
-        is_loopback(&self.host)
-    }
-}
-
-pub(super) fn is_loopback(host: &str) -> bool {
-    host == "localhost" || host.parse::<IpAddr>().is_ok_and(|address| address.is_loopback())
 }
 
 /// Returns a warning for each exposed listener.

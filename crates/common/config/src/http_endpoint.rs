@@ -5,8 +5,7 @@
 
 use security::Mechanism;
 
-use super::exposure::is_loopback;
-use super::listeners::{host_and_port, split_address};
+use super::listeners::{host_and_port, is_loopback, split_address};
 use super::{ClientAuth, Config, Key, Listener, SaslConfig, TlsConfig, keys};
 
 /// The name and the keys of an HTTP endpoint.

@@ -1,6 +1,7 @@
 //! Listeners: `NAME://host:port`, separated by commas, and the security protocol of each name.
 
 use std::fmt;
+use std::net::IpAddr;
 
 use super::{Config, Value, keys};
 
@@ -22,6 +23,18 @@ pub enum SecurityProtocol {
     Ssl = 1,
     SaslPlaintext = 2,
     SaslSsl = 3,
+}
+
+impl Listener {
+    /// Returns whether only this machine can connect.
+    #[must_use]
+    pub fn is_loopback(&self) -> bool {
+        is_loopback(&self.host)
+    }
+}
+
+pub(super) fn is_loopback(host: &str) -> bool {
+    host == "localhost" || host.parse::<IpAddr>().is_ok_and(|address| address.is_loopback())
 }
 
 impl SecurityProtocol {

@@ -57,7 +57,7 @@ fn console_problem(config: &Config) -> Option<Problem> {
         ));
     };
     // Without SASL, anyone who reaches the console has the permissions of an unauthenticated client.
-    let is_local = crate::exposure::is_loopback(&host) || config.console_refuses_remote_browsers();
+    let is_local = crate::listeners::is_loopback(&host) || config.console_refuses_remote_browsers();
     let is_allowed = listener.protocol.has_sasl() || config.get_bool(keys::OTTLA_CONSOLE_ALLOW_REMOTE);
     (!is_local && !is_allowed).then(|| {
         Problem::with_remedy(
