@@ -88,8 +88,10 @@ fn a_finding_leads_to_the_group_with_its_timeline_records_and_a_reset_of_one_par
         format!("document.querySelector('{selector}')?.textContent.includes('{words}')")
     };
     browser.open(&console.url());
-    browser.wait_for(&has_text(".findings summary strong", "group billing"));
-    browser.run("document.querySelector('.findings .remedy a').click()");
+    // The machine's own disk may have a finding too.
+    let link = "document.querySelector('.findings .remedy a[href*=\"/groups/billing\"]')";
+    browser.wait_for("[...document.querySelectorAll('.findings summary strong')].some((it) => it.textContent.includes('group billing'))");
+    browser.run(&format!("{link}.click()"));
     browser.wait_for(&has_text(".findings.open", "orders-0"));
     browser.wait_for(&has_text(".timeline", "from 2 to 0"));
     let records = browser.run("document.querySelector('td[data-label=Unread] a').getAttribute('href')");
