@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Ottla as the broker under test: `ottla.sh start DIR SERVER_PROPERTIES_FILE` runs one node in the foreground until SIGTERM.
 #
-# Ottla receives the file unchanged. DIR/format.properties holds the arguments for `kafka-storage format`, which are passed to
+# Ottla receives the file, with the few changes below. DIR/format.properties holds the arguments for `kafka-storage format`, which are passed to
 # `ottla storage format`, except for features that Ottla lacks. If the file enables remote storage (a Java class of the test), Ottla
 # uses a directory instead: the one that the test configured for that class, or one next to the nodes' directories.
 #
@@ -39,9 +39,12 @@ if [ "$(property remote.log.storage.system.enable "$file")" = true ]; then
   export KAFKA_BROKER_SESSION_TIMEOUT_MS=500 KAFKA_BROKER_HEARTBEAT_INTERVAL_MS=100
 fi
 export KAFKA_OTTLA_REGISTRY_LISTENER=none
-# The tests rely on Kafka's defaults. The file's own values still take precedence.
-[ -n "$(property default.replication.factor "$file")" ] || export KAFKA_DEFAULT_REPLICATION_FACTOR=1
-[ -n "$(property min.insync.replicas "$file")" ] || export KAFKA_MIN_INSYNC_REPLICAS=1
-[ -n "$(property offsets.retention.minutes "$file")" ] || export KAFKA_OFFSETS_RETENTION_MINUTES=10080
+# The tests rely on Kafka's defaults. A broker without a value of its own follows the controller's.
+if [[ $(property process.roles "$file") == *controller* ]]; then
+  [ -n "$(property default.replication.factor "$file")" ] || export KAFKA_DEFAULT_REPLICATION_FACTOR=1
+  [ -n "$(property min.insync.replicas "$file")" ] || export KAFKA_MIN_INSYNC_REPLICAS=1
+fi
+# Some tests give a broker the retention keys of a topic. Kafka ignores them, and Ottla refuses to start.
+sed -i '/^retention\.\(ms\|bytes\)=/d' "$file"
 "$binary" storage format --config "$file" "${format[@]}"
 exec "$binary" serve --config "$file"

@@ -70,6 +70,10 @@ pub(crate) fn run(seed: u64, strikes: Strikes) {
                 }
             }
             step("a step", Box::pin(player.play(*next))).await;
+            if matches!(next, Step::RestoreOne(_) | Step::RestoreAll) {
+                player.outlast_doubt().await;
+                step("the check of a restore", player.check()).await;
+            }
         }
         step("the final check", player.check()).await;
     }));
@@ -189,8 +193,6 @@ impl Player<'_> {
         // Until it has registered, the others take it for its former self.
         pause(10_000..=10_000).await;
         convergence::cluster(self.world).await;
-        self.outlast_doubt().await;
-        self.check().await;
     }
 
     async fn restore_all(&mut self) {
@@ -211,8 +213,6 @@ impl Player<'_> {
         eventually("unclean elections", is_settled).await;
         restore::confirm(self.world).await;
         start_all(self.world).await;
-        self.outlast_doubt().await;
-        self.check().await;
     }
 }
 

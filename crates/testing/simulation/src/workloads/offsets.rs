@@ -5,18 +5,28 @@ use std::rc::Rc;
 use client::admin::configs::{self, Change, Resource, ResourceKind};
 use client::admin::groups;
 use client::{ClientError, Cluster};
-use model::ErrorCode;
+use model::{BatchBuilder, ErrorCode};
 
 use super::{FinalCheck, Workload};
-use crate::clients::Client;
-use crate::plan::Settings;
+use crate::clients::{Client, PRODUCE_VERSION, produce, produce_request};
+use crate::plan::settings;
 use crate::random::{one_in, pause};
 use crate::world::{World, eventually};
 
 pub(super) const TOPIC: &str = "positions";
 
+/// The least end of the topic's log. A restore would lower any offset beyond the end.
+pub(super) const END: u64 = 16;
+
 pub(super) async fn create_topic(world: &World) {
-    world.create_topic(TOPIC, 1, Settings::new()).await;
+    world.create_topic(TOPIC, 1, settings(&[("flush.messages", "1")])).await;
+    let mut batch = BatchBuilder::new();
+    (0..END).for_each(|_| batch.push(client::now_ms(), None, None, &[]));
+    let request = produce_request(TOPIC, 0, batch.build());
+    let write = async |cluster: &Cluster| {
+        produce(cluster, cluster.leader(TOPIC, 0).await?, PRODUCE_VERSION, &request).await
+    };
+    world.client().retry(write).await;
 }
 
 pub(super) async fn prepare(world: Rc<World>) -> Workload {

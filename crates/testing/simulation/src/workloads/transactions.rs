@@ -99,11 +99,15 @@ async fn check_offsets(world: &World, ledger: &Ledger, transactions: &[u64]) -> 
         let outcome = ledger.outcome(*transaction);
         // No reader has seen the transaction before it was deleted.
         let is_undecided = outcome == Outcome::Unknown && ledger.deletable_offsets() > 0;
-        if !is_undecided && offset != (outcome == Outcome::Committed).then_some(*transaction as i64) {
+        if !is_undecided && offset != (outcome == Outcome::Committed).then_some(offset_of(*transaction)) {
             return Err(format!("transaction {transaction} is {outcome:?}, and its offset is {offset:?}"));
         }
     }
     Ok(())
+}
+
+fn offset_of(transaction: u64) -> i64 {
+    (transaction % offsets::END) as i64
 }
 
 fn group_of(transaction: u64) -> String {
@@ -384,7 +388,7 @@ impl<'a> Producer<'a> {
                 .await?;
         }
         let partitions = vec![TxnOffsetCommitRequestPartition {
-            committed_offset: transaction as i64,
+            committed_offset: offset_of(transaction),
             ..Default::default()
         }];
         let request = TxnOffsetCommitRequest {
