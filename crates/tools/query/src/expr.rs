@@ -41,6 +41,9 @@ pub(crate) use zones::Zone;
 use crate::Value;
 use crate::value::time_in;
 
+/// The result of a scalar function, or the reason why it has none.
+type Output = Result<Value<'static>, String>;
+
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum Expr {
     Literal(Value<'static>),

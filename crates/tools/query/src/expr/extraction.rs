@@ -4,8 +4,7 @@ use std::borrow::Cow;
 
 use values::json;
 
-use super::functions::Output;
-use super::{Budget, Step, paths};
+use super::{Budget, Output, Step, paths};
 use crate::Value;
 use crate::value::from_json;
 

@@ -5,11 +5,9 @@ use values::{Instant, Rounding, Time, json};
 
 use super::cast::whole_of;
 use super::text::{self, Ends};
-use super::{Budget, Comparison, arrays, calendar, containers, extraction, formats, patterns};
+use super::{Budget, Comparison, Output, arrays, calendar, containers, extraction, formats, patterns};
 use crate::Value;
 use crate::value::{Number, from_json, hex};
-
-pub(super) type Output = Result<Value<'static>, String>;
 
 #[derive(Debug)]
 pub(crate) struct Function {

@@ -1,7 +1,7 @@
 //! Text functions with DuckDB's meanings. Lengths count characters.
 
 use super::Budget;
-use super::functions::Output;
+use super::Output;
 use crate::Value;
 
 /// Converts each character to one character, whatever its neighbours.

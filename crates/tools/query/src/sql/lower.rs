@@ -16,7 +16,7 @@ use crate::Value;
 use crate::expr::{
     Arithmetic, Budget, Cast, Comparison, Expr, Input, Op, Part, Paths, Patterns, Type, functions,
 };
-use crate::plan::{Aggregate, AggregateKind};
+use crate::plan::{Aggregate, AggregateKind, SortKey};
 use crate::value::{from_json, relative_time, time_literal};
 
 /// Limit on the depth of an expression, in which `a + b + c` has three levels and `a or b or c` two.
@@ -83,6 +83,15 @@ pub(super) struct Lowering<'a> {
 /// Fails with the name of the first feature that is used.
 pub(super) fn refuse(features: &[(bool, &str)]) -> Result<(), String> {
     features.iter().find(|(is_used, _)| *is_used).map_or(Ok(()), |(_, name)| Err(unsupported(name)))
+}
+
+/// The parts of a call that are supported.
+struct Call<'a> {
+    /// `None` is `*`.
+    arguments: Vec<Option<&'a ast::Expr>>,
+    is_distinct: bool,
+    order: &'a [ast::OrderByExpr],
+    filter: Option<&'a ast::Expr>,
 }
 
 impl<'a> Lowering<'a> {
@@ -367,4 +376,19 @@ fn number(digits: &str) -> Result<Expr, String> {
         Value::Null => Err(format!("{} is not a number", shorten(digits))),
         number => Ok(Expr::Literal(number.into_owned())),
     }
+}
+
+pub(super) fn sort_key(term: &ast::OrderByExpr, index: usize) -> Result<SortKey, String> {
+    let ast::OrderByExpr { expr: _, options: ast::OrderByOptions { sort, nulls_first }, with_fill } = term;
+    refuse(&[
+        (with_fill.is_some(), "with fill"),
+        (matches!(sort, Some(ast::OrderBySort::Using(_))), "order by with using"),
+    ])?;
+    let is_descending = matches!(sort, Some(ast::OrderBySort::Desc));
+    Ok(SortKey {
+        index,
+        is_descending,
+        nulls_first: nulls_first.unwrap_or(!is_descending),
+        is_tie_breaker: false,
+    })
 }

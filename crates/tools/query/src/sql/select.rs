@@ -7,7 +7,7 @@ use sqlparser::ast;
 
 use super::from;
 use super::hoist::Hoisting;
-use super::lower::{Lowering, Scope, refuse, unsupported};
+use super::lower::{Lowering, Scope, refuse, sort_key, unsupported};
 use super::syntax::shorten;
 use super::tokens::Source;
 use crate::expr::arrays::UNNESTED;
@@ -304,21 +304,6 @@ fn sort_keys<'a>(
         keys.push(sort_key(term, index)?);
     }
     Ok(keys)
-}
-
-pub(super) fn sort_key(term: &ast::OrderByExpr, index: usize) -> Result<SortKey, String> {
-    let ast::OrderByExpr { expr: _, options: ast::OrderByOptions { sort, nulls_first }, with_fill } = term;
-    refuse(&[
-        (with_fill.is_some(), "with fill"),
-        (matches!(sort, Some(ast::OrderBySort::Using(_))), "order by with using"),
-    ])?;
-    let is_descending = matches!(sort, Some(ast::OrderBySort::Desc));
-    Ok(SortKey {
-        index,
-        is_descending,
-        nulls_first: nulls_first.unwrap_or(!is_descending),
-        is_tie_breaker: false,
-    })
 }
 
 fn index_in(row: &mut Vec<Expr>, expr: Expr) -> usize {

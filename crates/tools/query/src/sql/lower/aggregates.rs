@@ -1,11 +1,9 @@
 //! Lowers the calls of aggregates.
 
-use super::calls::Call;
-use super::{Lowering, Scope, refuse};
+use super::{Call, Lowering, Scope, refuse, sort_key};
 use crate::Value;
 use crate::expr::{Expr, Op, Part, Type};
 use crate::plan::{Aggregate, AggregateKind, SortKey};
-use crate::sql::select::sort_key;
 
 pub(super) const NAMES: [&str; 16] = [
     "count",

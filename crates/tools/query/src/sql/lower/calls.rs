@@ -2,7 +2,7 @@
 
 use sqlparser::ast;
 
-use super::{Lowering, Scope, aggregates, refuse, unsupported};
+use super::{Call, Lowering, Scope, aggregates, refuse, unsupported};
 use crate::Value;
 use crate::expr::{Comparison, Expr, Function, Op, Type, calendar, extraction, formats, functions};
 use crate::sql::syntax::shorten;
@@ -123,15 +123,6 @@ fn check_constants(name: &str, operands: &[Expr]) -> Result<(), String> {
         (_, _, Some(path)) if name.starts_with("json_") => extraction::steps(path).map(drop),
         _ => Ok(()),
     }
-}
-
-/// The parts of a call that are supported.
-pub(super) struct Call<'a> {
-    /// `None` is `*`.
-    pub(super) arguments: Vec<Option<&'a ast::Expr>>,
-    pub(super) is_distinct: bool,
-    pub(super) order: &'a [ast::OrderByExpr],
-    pub(super) filter: Option<&'a ast::Expr>,
 }
 
 fn call_of(function: &ast::Function) -> Result<Call<'_>, String> {
