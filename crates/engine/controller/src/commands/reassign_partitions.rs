@@ -96,7 +96,8 @@ pub(super) fn start(change: PartitionChange<'_>, target: &[BrokerId]) -> Option<
     let partition = change.before();
     let is_abandoned = |id: &&BrokerId| !target.contains(id) && !before.contains(id);
     let staying = partition.isr.iter().filter(|id| !is_abandoned(id)).count();
-    if staying < change.rules().min_insync_replicas.for_factor(before.len()) {
+    // An automatic minimum counts as two for any partition, so that a replaced move does not leave a single copy.
+    if staying < change.rules().min_insync_replicas.for_factor(usize::MAX) {
         // Writes need the replicas that the replaced reassignment added, and they may have the only copies of committed
         // records. Keep them until the new replicas have caught up. Without a leader, any of them may have the longest log.
         let is_needed = |id: &&BrokerId| partition.leader.is_none() || partition.is_electable(**id);

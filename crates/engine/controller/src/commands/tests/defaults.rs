@@ -7,6 +7,7 @@ use super::{World, assigned, broker, topic};
 use crate::commands::alter_configs::{self, ConfigChange, ConfigOperation, MIN_INSYNC_REPLICAS, Nodes};
 use crate::commands::automatic_min_isr;
 use crate::commands::create_topics::{self, Defaults, NewTopic};
+use crate::commands::reassign_partitions::{self, Reassignment};
 use crate::commands::register_broker::BrokerRegistration;
 use crate::test_rules::TestRules;
 
@@ -105,6 +106,20 @@ fn no_replica_stays_eligible_beside_a_broker_that_commits_alone() {
     world.register(&BrokerRegistration { topic_defaults, ..of_this_release(4, 4) }).unwrap();
     assert_eq!(world.update_mode(), MinIsrMode::Plain);
     assert_eq!(world.state(), "1/0 isr 1 elr  last ");
+}
+
+#[test]
+fn replacing_a_move_does_not_leave_a_single_replica_in_sync() {
+    let mut world = World::with_automatic_minimum(&[1]);
+    let reassign = |world: &mut World, ids: &[i32]| {
+        let replicas = Some(ids.iter().copied().map(BrokerId).collect());
+        let moved = Reassignment { topic: "t".into(), partition: 0, replicas, throttle: None };
+        world.run(|image| reassign_partitions::decide(image, &TestRules, &[moved], true)).remove(0).unwrap();
+    };
+    reassign(&mut world, &[2, 3]);
+    world.joins(&[1, 2]);
+    reassign(&mut world, &[1, 3]);
+    assert!(world.state().contains("isr 1,2 "), "{}", world.state());
 }
 
 #[test]

@@ -15,9 +15,12 @@ import java.util.stream.Collectors;
 import kafka.server.ControllerServer;
 import kafka.server.KafkaBroker;
 import org.apache.kafka.clients.admin.Admin;
+import org.apache.kafka.clients.admin.AlterConfigOp;
+import org.apache.kafka.clients.admin.ConfigEntry;
 import org.apache.kafka.clients.admin.NewTopic;
 import org.apache.kafka.clients.admin.QuorumInfo;
 import org.apache.kafka.clients.consumer.GroupProtocol;
+import org.apache.kafka.common.config.ConfigResource;
 import org.apache.kafka.common.errors.TopicExistsException;
 import org.apache.kafka.common.message.MetadataResponseData.MetadataResponseTopic;
 import org.apache.kafka.common.network.ListenerName;
@@ -71,9 +74,19 @@ public class RaftClusterInvocationContext implements TestTemplateInvocationConte
                 (BeforeEachCallback) context -> {
                     instance.format();
                     if (config.isAutoStart()) instance.start();
+                    if (context.getRequiredTestClass().getSimpleName().equals("ShareConsumerTest")) readUncommitted(instance);
                 },
                 (AfterTestExecutionCallback) context -> instance.stop(),
                 new ClusterInstanceParameterResolver(instance));
+    }
+
+    /** Gives the tests' share group Kafka's default isolation level, which only a group's own setting can change. */
+    private static void readUncommitted(Instance instance) throws ExecutionException, InterruptedException {
+        ConfigResource group = new ConfigResource(ConfigResource.Type.GROUP, "group1");
+        AlterConfigOp set = new AlterConfigOp(new ConfigEntry("share.isolation.level", "read_uncommitted"), AlterConfigOp.OpType.SET);
+        try (Admin admin = instance.admin()) {
+            admin.incrementalAlterConfigs(Map.of(group, List.of(set))).all().get();
+        }
     }
 
     private ConditionEvaluationResult wanted() {
