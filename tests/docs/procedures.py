@@ -83,7 +83,7 @@ def daily_use(s: Session) -> None:
     s.run("echo key:value > lines.txt; ottla consume orders --group billing")
     s.run(block("transactions.md#transactions"), "load-7")
     s.run(block("transactions.md#abort-a-hanging-transaction", "txn producers"))
-    s.run(block("sql.md#sql"), "^o1 +Oslo$", replace={"ottla topic create orders": ""})
+    s.run(block("sql.md#sql"), "^o1 +Oslo$", replace={"orders": "sales"})
     s.run(block("groups.md#consumer-groups"), "billing")
     s.run(block("topics.md#retention"))
     s.run(block("topics.md#compaction"))

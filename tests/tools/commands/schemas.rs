@@ -53,7 +53,10 @@ fn records_are_written_with_a_schema_and_read_as_json_again() {
     let consume = ["consume", "orders", "-X", &url];
     let all = fixture.stdout_of(&consume);
     assert_eq!(all, "{\"id\":1,\"note\":null}\n{\"id\":2,\"note\":\"two\"}\n{\"id\": 3}\nplain\n");
-    let two = fixture.stdout_of(&[&consume[..], &["--filter", "value.note == \"two\"", "-f", "%v"]].concat());
+    let filter = [&consume[..], &["--filter", "value.note == \"two\"", "-f", "%v"]].concat();
+    // The last record has no fields.
+    fixture.fails(&filter, 1);
+    let two = fixture.tool(&filter).arg("--skip-unreadable").stdout();
     assert_eq!(two, "{\"id\":2,\"note\":\"two\"}");
     assert_eq!(fixture.stdout_of(&["consume", "orders", "-n", "1", "-f", "%v{hex}"]), "00000000070200");
 

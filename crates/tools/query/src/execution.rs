@@ -12,8 +12,7 @@ use std::sync::Arc;
 
 use crate::expr::arrays::{self, UNNESTED};
 use crate::expr::fault::position;
-use crate::expr::names::column_like;
-use crate::expr::{Budget, Expr, Fault, Input, Names, Omissions, Path, Root, Step};
+use crate::expr::{Budget, Expr, Fault, Input, Names, Omissions, Path, Root, Step, column_like};
 use crate::plan::{Plan, ambiguous_alias};
 use crate::{Decoded, Value};
 use groups::Groups;

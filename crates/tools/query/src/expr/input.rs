@@ -252,3 +252,23 @@ fn headers(record: &Record) -> Value<'static> {
     json.push('}');
     Value::Json(json.into())
 }
+
+impl Names {
+    /// Notes the fields that a record has.
+    pub(crate) fn add(&self, paths: &Paths, input: &Input<'_>) {
+        for (index, path) in paths.0.iter().enumerate() {
+            if path.root != Root::Element
+                && !self.is_found(index)
+                && let Some(is_found) = input.has_field(index)
+            {
+                self.note(index, is_found, &path.steps, || input.source(path.root));
+            }
+        }
+    }
+}
+
+/// Returns the column of SQL that a field's name may stand for.
+pub(crate) fn column_like(name: &str) -> Option<&'static str> {
+    let name = if name.eq_ignore_ascii_case("timestamp") { "time" } else { name };
+    Part::COLUMNS.iter().map(Part::column).find(|column| column[1..].eq_ignore_ascii_case(name))
+}

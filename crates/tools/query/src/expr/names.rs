@@ -6,8 +6,8 @@ use std::sync::atomic::{AtomicBool, AtomicUsize};
 
 use values::json;
 
-use super::paths::{self, Path, Paths, Root, Step};
-use super::{Budget, Input, Part};
+use super::Budget;
+use super::paths::{self, Path, Paths, Step};
 
 /// Number of records in which a similar name is sought for a missing field.
 const SAMPLES_MAX: usize = 32;
@@ -29,18 +29,6 @@ struct Name {
 impl Names {
     pub(crate) fn new(paths: &Paths) -> Self {
         Self(paths.0.iter().map(|_| Name::default()).collect())
-    }
-
-    /// Notes the fields that a record has.
-    pub(crate) fn add(&self, paths: &Paths, input: &Input<'_>) {
-        for (index, path) in paths.0.iter().enumerate() {
-            if path.root != Root::Element
-                && !self.0[index].is_found.load(Relaxed)
-                && let Some(is_found) = input.has_field(index)
-            {
-                self.note(index, is_found, &path.steps, || input.source(path.root));
-            }
-        }
     }
 
     /// Notes whether the JSON text that `source` returns has the path with this index.
@@ -105,10 +93,4 @@ fn similar(mut json: &str, steps: &[Step]) -> Option<String> {
         return nearest;
     }
     None
-}
-
-/// Returns the column of SQL that a field's name may stand for.
-pub(crate) fn column_like(name: &str) -> Option<&'static str> {
-    let name = if name.eq_ignore_ascii_case("timestamp") { "time" } else { name };
-    Part::COLUMNS.iter().map(Part::column).find(|column| column[1..].eq_ignore_ascii_case(name))
 }
