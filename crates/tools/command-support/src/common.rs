@@ -9,9 +9,10 @@ use std::time::Duration;
 
 use clap::Args;
 use client::{Cluster, Properties};
+use plans::Plan;
 
 use super::connection::{Connection, read_properties, with_login_file};
-use super::ui::{Failure, Outcome, Output, clear_screen, confirm};
+use super::ui::{Failure, Outcome, Output, clear_screen, confirm, escape, print_stderr};
 use super::unknown_topics;
 use super::words::parse_span;
 
@@ -51,6 +52,26 @@ pub struct Session {
 }
 
 impl Session {
+    /// Fails if the plan is refused, with or without `--dry-run`. Otherwise prints its warnings and losses, and asks if it has
+    /// losses. Returns whether to carry it out, which is false with `--dry-run`.
+    pub fn approve(&self, plan: &Plan) -> Result<bool, Failure> {
+        if let Some(refusal) = &plan.refusal {
+            return Err(refusal.clone().into());
+        }
+        let Common { dry_run, yes, quiet, .. } = self.common;
+        let asks = plan.is_destructive() && !dry_run && !yes;
+        if asks || dry_run || !quiet {
+            let losses = plan.losses.iter().filter(|_| !asks);
+            for sentence in plan.warnings.iter().chain(losses) {
+                print_stderr(&format!("warning: {}", escape(sentence)));
+            }
+        }
+        if asks {
+            confirm(&format!("{} {}", plan.losses.join(" "), plan.question()))?;
+        }
+        Ok(!dry_run)
+    }
+
     /// Asks for confirmation of a destructive action. Returns whether to proceed, which is false with
     /// `--dry-run`.
     pub fn confirm_destructive(&self, prompt: &str) -> Result<bool, Failure> {

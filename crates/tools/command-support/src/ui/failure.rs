@@ -2,6 +2,7 @@
 
 use client::ClientError;
 use model::ErrorCode;
+use plans::Refusal;
 use serde_json::{Value, json};
 
 use super::{EXIT_FAILED, EXIT_INCOMPATIBLE, EXIT_USAGE, escape, print_stderr};
@@ -151,6 +152,12 @@ impl From<ClientError> for Failure {
             ClientError::Refused { code, message, .. } => (code.name(), hint(*code, message.is_some())),
         };
         Self { code: code.to_owned(), message: error.to_string(), hint }
+    }
+}
+
+impl From<Refusal> for Failure {
+    fn from(Refusal { code, message }: Refusal) -> Self {
+        Self { code: code.name().to_owned(), message, hint: hint(code, true) }
     }
 }
 

@@ -1,0 +1,80 @@
+//! What a change does, what it destroys, and why it would be refused.
+
+use client::{ClientError, Cluster};
+use model::ErrorCode;
+
+use crate::Permission;
+
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Plan {
+    /// The change as a lower-case imperative, such as `delete topic orders`.
+    pub action: String,
+    /// What the change destroys, as sentences. The user must confirm a plan that has any.
+    pub losses: Vec<String>,
+    /// Consequences that destroy nothing, as sentences.
+    pub warnings: Vec<String>,
+    pub refusal: Option<Refusal>,
+}
+
+/// The reason why a change is not possible now.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Refusal {
+    /// The code that the brokers would return, or the nearest one.
+    pub code: ErrorCode,
+    /// The reason and the fix, in lower case and without a final period.
+    pub message: String,
+}
+
+impl Plan {
+    pub fn new(action: impl Into<String>) -> Self {
+        Self { action: action.into(), ..Self::default() }
+    }
+
+    pub fn destroys(&mut self, sentence: impl Into<String>) {
+        self.losses.push(sentence.into());
+    }
+
+    pub fn warn(&mut self, sentence: impl Into<String>) {
+        self.warnings.push(sentence.into());
+    }
+
+    /// Refuses the change. The first reason is kept.
+    pub fn refuse(&mut self, code: ErrorCode, message: impl Into<String>) {
+        self.refusal.get_or_insert_with(|| Refusal { code, message: message.into() });
+    }
+
+    /// Refuses the change if the brokers report that the user lacks `permission`.
+    pub async fn require(&mut self, cluster: &Cluster, permission: Permission<'_>) {
+        if self.refusal.is_none() {
+            self.refusal = permission.refusal(cluster).await;
+        }
+    }
+
+    /// Returns the value of a check whose failure is no reason to refuse, or warns that `what` is unknown.
+    pub fn known<T>(&mut self, what: &str, result: Result<T, ClientError>) -> Option<T> {
+        result.map_err(|error| self.warn(format!("Failed to check {what}: {error}."))).ok()
+    }
+
+    #[must_use]
+    pub fn is_destructive(&self) -> bool {
+        !self.losses.is_empty()
+    }
+
+    /// Returns the question that confirms the change: `Delete topic orders?`
+    #[must_use]
+    pub fn question(&self) -> String {
+        format!("{}?", capitalized(&self.action))
+    }
+}
+
+impl Refusal {
+    #[must_use]
+    pub fn sentence(&self) -> String {
+        format!("{}.", capitalized(&self.message))
+    }
+}
+
+fn capitalized(text: &str) -> String {
+    let mut characters = text.chars();
+    characters.next().into_iter().flat_map(char::to_uppercase).chain(characters).collect()
+}
