@@ -1,10 +1,11 @@
 // Routes the URL to a page, renders it and refreshes it periodically.
 
-import { Failure, get, post } from '/assets/api.js';
-import { el, text } from '/assets/dom.js';
+import { get, login, post } from '/assets/api.js';
+import { el, text, updateChildren } from '/assets/dom.js';
 import { clock } from '/assets/format.js';
-import { field, gaps, notice, terminal } from '/assets/parts.js';
-import { retentionLine } from '/assets/retention.js';
+import { loginControls } from '/assets/login.js';
+import { gaps, notice, terminal } from '/assets/parts.js';
+import { showRetention } from '/assets/retention.js';
 import { moves } from '/assets/changes/moves.js';
 import { manage } from '/assets/changes/topic.js';
 import { deletedTopics } from '/assets/changes/undelete.js';
@@ -77,6 +78,10 @@ let visit = 0;
 let timer = 0;
 let route = null;
 let renderedJson = '';
+/** The name of the user for whom the page was drawn, if a login is required. @type {string | null} */
+let user = null;
+let isLoggingIn = false;
+let isComposing = false;
 
 function matchRoute(path) {
   const parts = path.split('/').filter(Boolean).map(decodeURIComponent);
@@ -87,17 +92,27 @@ function matchRoute(path) {
   return null;
 }
 
-async function show() {
-  route?.leave?.();
+/** Stops everything that belongs to the page on display. */
+function leave() {
+  visit += 1;
   clearTimeout(timer);
-  const visitId = ++visit;
+  isComposing = false;
+  route?.leave?.();
+  for (const dialog of document.querySelectorAll('dialog')) dialog.close();
+}
+
+async function show() {
+  leave();
+  isLoggingIn = false;
+  const visitId = visit;
   const match = matchRoute(location.pathname);
   markNavigation();
   if (!match) {
+    route = null;
     main.replaceChildren(el('h1', null, 'Not found'), notice('warning', 'There is no such page.'));
     return;
   }
-  route = { ...match, query: new URLSearchParams(location.search), keep: {}, leave: null, go, reload };
+  route = { ...match, query: new URLSearchParams(location.search), keep: {}, leave: null, go, reload, logIn };
   const title = match.page.title(route);
   document.title = `${title} · Ottla`;
   main.replaceChildren(el('h1', null, text(title)), el('p', { class: 'quiet', role: 'status' }, 'Loading…'));
@@ -105,10 +120,9 @@ async function show() {
   if (visitId === visit) main.focus({ preventScroll: true });
 }
 
-/** Draws the page again after a change, which may concern its header too. */
+/** Draws the page again after a change. A refresh that began before the change is dropped. */
 function reload() {
-  delete route.keep.retention;
-  return refresh(visit, true);
+  return isLoggingIn ? null : refresh(++visit, true);
 }
 
 async function refresh(visitId, isFirst) {
@@ -120,9 +134,8 @@ async function refresh(visitId, isFirst) {
     data = await get(path);
   } catch (failure) {
     if (visitId !== visit) return;
-    if (failure.status === 401) return logIn();
     if (isFirst) main.replaceChildren(...head(), notice('bad', text(failure.message)), retryButton());
-    else showStaleNotice(failure);
+    else showStaleNotice('bad', text(failure.message), ' Retrying automatically.');
     if (page.every) timer = setTimeout(() => refresh(visitId, isFirst), page.every * 1000);
     return;
   }
@@ -132,8 +145,13 @@ async function refresh(visitId, isFirst) {
     renderedJson = now;
     draw(data, path);
   }
-  document.getElementById('as-of')?.replaceChildren(`As of ${clock(Date.now())}`);
-  document.getElementById('stale')?.remove();
+  if (now === renderedJson) {
+    document.getElementById('as-of')?.replaceChildren(`As of ${clock(Date.now())}`);
+    document.getElementById('stale')?.remove();
+  } else {
+    showStaleNotice('warning', 'It is not updated while text is selected.');
+  }
+  if (route.keep.retention) showRetention(route.keep.retention, route.parts[1]);
   if (page.every) timer = setTimeout(() => (document.hidden ? refreshWhenVisible(visitId) : refresh(visitId, false)), page.every * 1000);
 }
 
@@ -144,7 +162,7 @@ function refreshWhenVisible(visitId) {
 
 function head() {
   const isTopic = route.parts[0] === 'topics' && route.parts.length > 1;
-  const retention = isTopic && (route.keep.retention ??= retentionLine(route.parts[1]));
+  const retention = isTopic && (route.keep.retention ??= el('p', { class: 'retention' }));
   return [el('h1', null, text(route.page.title(route))), retention, route.page.tabs?.(route)].filter(Boolean);
 }
 
@@ -154,19 +172,22 @@ function draw(data, path) {
   const content = route.page.writes
     ? [el('div', { class: 'writes' }, drawn), el('div', { class: 'if-read-only' }, notice('warning', 'This page only makes changes, and the console is read-only. Use the ottla command instead.'))]
     : drawn;
-  main.replaceChildren(...[...head(), !route.page.tellsGaps && gaps(data.missing), ...content, footer(data.command, path)].filter(Boolean));
+  updateChildren(main, [...head(), !route.page.tellsGaps && gaps(data.missing), ...content, footer(data.command, path)].filter(Boolean));
   restoreFocus();
 }
 
-function showStaleNotice(failure) {
-  if (document.getElementById('stale')) return;
-  const feedback = notice('bad', el('strong', null, 'This page is out of date. '), text(failure.message), ' Retrying automatically.');
+// The notice floats, so that the page does not move under the pointer.
+function showStaleNotice(kind, ...reason) {
+  const feedback = notice(kind, el('strong', null, 'This page is out of date. '), reason);
   feedback.id = 'stale';
-  main.querySelector('h1')?.after(feedback);
+  const shown = document.getElementById('stale');
+  if (shown?.isEqualNode(feedback)) return;
+  shown?.remove();
+  main.append(feedback);
 }
 
 function retryButton() {
-  return el('button', { type: 'button', onclick: () => refresh(visit, true) }, 'Try again');
+  return el('button', { type: 'button', onclick: reload }, 'Try again');
 }
 
 // Shows the equivalent command and a link to the page's JSON.
@@ -176,22 +197,24 @@ function footer(command, path) {
     el('p', { class: 'quiet' }, el('span', { id: 'as-of' }), ' · ', el('a', { href: '/api' + path, 'data-plain': true }, 'This page as JSON')));
 }
 
-// Returns whether the user is typing or selecting text, which a refresh would disrupt.
+// Returns whether text is selected, by the user or by an input method. Drawing the page again would lose it.
 function isBusy() {
-  const active = document.activeElement;
-  const isTyping = main.contains(active) && active.matches('input:not([type=checkbox]), textarea, select');
   const selection = getSelection();
-  return isTyping || !selection.isCollapsed && main.contains(selection.anchorNode);
+  return isComposing || !selection.isCollapsed && main.contains(selection.anchorNode);
 }
 
-// Returns a function that restores the keyboard focus after the page is rendered again.
+// Returns a function that restores the keyboard focus and the cursor after the page is rendered again.
 function saveFocus() {
-  const focusable = () => /** @type {HTMLElement[]} */ ([...main.querySelectorAll('a, button, summary, input, select, [role=slider]')]);
-  const index = focusable().findIndex((element) => element === document.activeElement);
-  const label = document.activeElement?.textContent;
+  const active = /** @type {HTMLInputElement} */ (document.activeElement);
+  const alike = () => [...main.getElementsByTagName(active.tagName)]
+    .filter((other) => other.textContent === active.textContent && other.ariaLabel === active.ariaLabel);
+  const index = alike().indexOf(active);
+  const { selectionStart, selectionEnd, selectionDirection } = active;
   return () => {
-    const candidate = index >= 0 && focusable()[index];
-    if (candidate && candidate.textContent === label) candidate.focus({ preventScroll: true });
+    const successor = /** @type {HTMLInputElement | undefined} */ (alike()[index]);
+    if (!successor || document.activeElement === active) return;
+    successor.focus({ preventScroll: true });
+    if (typeof selectionStart === 'number' && successor.type === active.type) successor.setSelectionRange(selectionStart, selectionEnd, selectionDirection);
   };
 }
 
@@ -210,44 +233,33 @@ function markNavigation() {
   }
 }
 
-async function logIn() {
+/**
+ * Replaces the page with the login. The same user then finds the page's forms as they were.
+ * @param {string | null} reason
+ */
+async function logIn(reason) {
+  if (isLoggingIn) return;
+  leave();
+  isLoggingIn = true;
   const visitId = visit;
-  const methods = await get('/login').catch(() => ({ password: true, signOn: null }));
+  const previous = user;
+  const controls = await loginControls(async () => {
+    await showSession();
+    if (user !== previous || !route) return show();
+    isLoggingIn = false;
+    document.title = `${route.page.title(route)} · Ottla`;
+    return reload();
+  });
   if (visitId !== visit) return;
-  // Only a click starts a sign-on, so that a user who has logged out stays logged out.
-  const signOn = methods.signOn && el('p', null, el('button', {
-    id: 'sign-on', type: 'button', class: 'main', onclick: () => location.assign(`${methods.signOn}?return=${encodeURIComponent(location.pathname + location.search)}`),
-  }, 'Sign in with your company account'));
-  const form = methods.password && passwordForm();
   document.title = 'Log in · Ottla';
   document.getElementById('who').replaceChildren();
-  main.replaceChildren(...[el('h1', null, 'Log in'), signOn, form].filter(Boolean));
-  (signOn || form).querySelector('input, button').focus();
-}
-
-function passwordForm() {
-  const user = el('input', { name: 'user', autocomplete: 'username', required: true });
-  const password = el('input', { name: 'password', type: 'password', autocomplete: 'current-password', required: true });
-  const feedback = el('div');
-  const submit = async (event) => {
-    event.preventDefault();
-    feedback.replaceChildren(el('p', { class: 'quiet', role: 'status' }, 'Logging in…'));
-    try {
-      await post('/login', { user: user.value, password: password.value });
-      await showSession();
-      show();
-    } catch (failure) {
-      feedback.replaceChildren(notice('bad', text(failure.message)));
-      password.select();
-    }
-  };
-  return el('form', { class: 'narrow', onsubmit: submit },
-    el('p', null, 'Use the same SASL user name and password as your Kafka clients. The ACLs of that user decide what you can see and do here.'),
-    field('User', user), field('Password', password), feedback, el('button', { class: 'main' }, 'Log in'));
+  main.replaceChildren(el('h1', null, 'Log in'), reason ? notice('warning', reason) : '', controls);
+  controls.querySelector('input, button').focus();
 }
 
 async function showSession() {
-  const session = await get('/session').catch((failure) => (failure instanceof Failure ? null : Promise.reject(failure)));
+  const session = await get('/session').catch(() => null);
+  user = session?.user ?? null;
   const logOut = async () => { await post('/logout', {}); location.assign('/'); };
   document.getElementById('cluster').replaceChildren(...[['Cluster', session?.cluster_id], ['Broker', session?.broker], ['Version', session?.version]]
     .filter(([, value]) => value).map(([label, value]) => el('span', { 'data-label': label }, `${label} `, el('b', null, text(value)))));
@@ -272,6 +284,9 @@ document.addEventListener('click', (event) => {
   go(anchor.getAttribute('href'));
 });
 
+main.addEventListener('compositionstart', () => { isComposing = true; });
+main.addEventListener('compositionend', () => { isComposing = false; });
+login.addEventListener('required', () => logIn(user && 'Your session has ended: it expired, your password changed, or its broker restarted.'));
 addEventListener('popstate', show);
 showSession();
 show();

@@ -22,6 +22,22 @@ function fill(node, attributes, children) {
   return node;
 }
 
+/**
+ * Like `replaceChildren`, but never detaches a child that stays, which would close its menus and lose its focus.
+ * @param {Element} parent
+ * @param {Node[]} children
+ */
+export function updateChildren(parent, children) {
+  const wanted = new Set(children);
+  for (const child of [...parent.childNodes]) if (!wanted.has(child)) child.remove();
+  /** @type {Node | null} */
+  let next = parent.firstChild;
+  for (const child of children) {
+    if (child === next) next = child.nextSibling;
+    else parent.insertBefore(child, next);
+  }
+}
+
 // Invisible and bidirectional control characters, which could make one string look like another.
 const INVISIBLE = /[\u0000-\u0008\u000b-\u001f\u007f-\u009f\u00ad\u061c\u200b\u200e\u200f\u2028-\u202e\u2060-\u206f\ufeff\ufff9-\ufffb]/u;
 const INVISIBLE_CAPTURE = new RegExp(`(${INVISIBLE.source})`, 'u');

@@ -1,6 +1,6 @@
 // Reads server-sent events. Unlike EventSource, this reports why a request was refused, and never repeats it.
 
-import { Failure } from '/assets/api.js';
+import { Failure, request } from '/assets/api.js';
 
 /**
  * Calls `receive` with the JSON of each event, until the response ends or `signal` aborts it.
@@ -10,11 +10,7 @@ import { Failure } from '/assets/api.js';
  */
 export async function readEvents(path, signal, receive) {
   const fail = () => { throw new Failure('The connection to the broker was lost.', 0); };
-  const response = await fetch('/api' + path, { signal, cache: 'no-store' }).catch(fail);
-  if (!response.ok || !response.body) {
-    const body = await response.json().catch(() => ({}));
-    throw new Failure(body.error ?? `Status ${response.status}`, response.status);
-  }
+  const response = await request(path, { signal });
   const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
   let partial = '';
   for (;;) {

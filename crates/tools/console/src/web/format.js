@@ -20,19 +20,30 @@ export function size(bytes) {
   return `${bytes >= 10 || unit === 0 ? Math.round(bytes) : bytes.toFixed(1)} ${UNITS[unit]}`;
 }
 
-// Formats with the largest unit, and adds the next one if it is significant.
+/** @type {[number, string][]} */
+const PERIODS = [[86_400_000, 'd'], [3_600_000, 'h'], [60_000, 'min'], [1000, 's'], [1, 'ms']];
+
+/** Splits a duration into its units, starting with the largest that it has. @param {number} ms */
+function periods(ms) {
+  const all = PERIODS.map(([length, unit], index) => ({ amount: Math.floor(ms % (PERIODS[index - 1]?.[0] ?? Infinity) / length), unit }));
+  return all.slice(all.findIndex(({ amount }) => amount > 0));
+}
+
+/** @param {{ amount: number, unit: string }[]} parts */
+function spelled(parts) {
+  return parts.filter(({ amount }) => amount > 0).map(({ amount, unit }) => `${amount} ${unit}`).join(' ') || '0 s';
+}
+
+// Formats a measurement with its two largest units.
 export function duration(ms) {
   if (ms === null || ms === undefined) return '–';
   if (ms < 1000) return ms === 0 ? '0 s' : '< 1 s';
-  const seconds = Math.round(ms / 1000);
-  /** @type {[number, string][]} */
-  const parts = [[86400, 'd'], [3600, 'h'], [60, 'min'], [1, 's']];
-  const first = parts.findIndex(([length]) => seconds >= length);
-  const [length, unit] = parts[first];
-  const whole = Math.floor(seconds / length);
-  const next = parts[first + 1];
-  const rest = next ? Math.floor((seconds % length) / next[0]) : 0;
-  return rest && whole < 10 ? `${whole} ${unit} ${rest} ${next[1]}` : `${whole} ${unit}`;
+  return spelled(periods(Math.round(ms / 1000) * 1000).slice(0, 2));
+}
+
+/** Formats a setting, which must not be rounded. @param {number} ms */
+export function exactDuration(ms) {
+  return spelled(periods(ms));
 }
 
 const twoDigits = (value) => String(value).padStart(2, '0');
@@ -42,11 +53,27 @@ export function clock(ms) {
   return `${twoDigits(date.getHours())}:${twoDigits(date.getMinutes())}:${twoDigits(date.getSeconds())}`;
 }
 
-// Formats as sortable local time. Kafka uses −1 for a missing timestamp.
+/** Formats the browser's offset from UTC at a time, as "+02:00". @param {number} ms */
+function zone(ms) {
+  const minutes = -new Date(ms).getTimezoneOffset();
+  return `${minutes < 0 ? '-' : '+'}${twoDigits(Math.floor(Math.abs(minutes) / 60))}:${twoDigits(Math.abs(minutes) % 60)}`;
+}
+
+/** @param {number} ms */
+function day(ms) {
+  const date = new Date(ms);
+  return `${date.getFullYear()}-${twoDigits(date.getMonth() + 1)}-${twoDigits(date.getDate())}`;
+}
+
+// Formats as local time with its offset, so that it means the same in a filter or a command. Kafka uses −1 for a missing timestamp.
 export function time(ms) {
   if (ms === null || ms === undefined || ms < 0) return 'no time';
-  const date = new Date(ms);
-  return `${date.getFullYear()}-${twoDigits(date.getMonth() + 1)}-${twoDigits(date.getDate())} ${clock(ms)}.${String(date.getMilliseconds()).padStart(3, '0')}`;
+  return `${day(ms)} ${clock(ms)}.${String(ms % 1000).padStart(3, '0')}${zone(ms)}`;
+}
+
+/** Like `time`, without the milliseconds. @param {number} ms */
+export function timeToSecond(ms) {
+  return time(ms).replace(/\.\d+/, '');
 }
 
 // Formats 0,1,2,5 as "0–2, 5".

@@ -19,8 +19,20 @@ export function notice(kind, ...children) {
 // Lists the data that is missing from a partial response.
 export function gaps(list) {
   if (!list?.length) return null;
-  return notice('warning', el('strong', null, 'Some data is unavailable. '), 'This page shows the rest.',
-    el('ul', null, list.map((gap) => el('li', null, text(gap.what), gap.why && [': ', text(gap.why)]))));
+  return notice('warning', el('strong', null, 'Some data is unavailable. '), 'This page shows the rest.', gapList(list));
+}
+
+/** @param {{ what: string, why: string }[]} list */
+export function gapList(list) {
+  return el('ul', null, list.map((gap) => el('li', null, text(gap.what), gap.why && [': ', text(gap.why)])));
+}
+
+/** Shows a dialog until it is closed, which leaving the page does too. @param {HTMLDialogElement} dialog */
+export function openDialog(dialog) {
+  dialog.onclose = () => dialog.open || dialog.remove();
+  document.body.append(dialog);
+  dialog.showModal();
+  return dialog;
 }
 
 export function empty(...children) {
@@ -136,6 +148,13 @@ export function configs(keep, list, moreColumns = []) {
 
 export function field(label, input, hint) {
   return el('label', { class: 'field' }, el('span', null, label), input, hint && el('small', null, hint));
+}
+
+/** Labels a `datetime-local` input with the zone in which the browser reads it. @param {HTMLInputElement} input */
+export function timeField(input) {
+  const labelled = field(`Time in ${Intl.DateTimeFormat().resolvedOptions().timeZone}`, input);
+  labelled.classList.add('time');
+  return labelled;
 }
 
 // Shows a shell command with a copy button.

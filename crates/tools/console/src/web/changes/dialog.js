@@ -1,9 +1,9 @@
 // The dialog in which a change is previewed, confirmed and applied.
 
-import { post } from '/assets/api.js';
 import { el, text } from '/assets/dom.js';
 import { plural } from '/assets/format.js';
-import { notice, table, terminal } from '/assets/parts.js';
+import { gapList, notice, openDialog, table, terminal } from '/assets/parts.js';
+import { Submission } from '/assets/submission.js';
 
 /**
  * @typedef {object} Change
@@ -21,51 +21,35 @@ import { notice, table, terminal } from '/assets/parts.js';
  * @param {Change} change
  */
 export function review(change) {
-  const content = el('div', { 'aria-live': 'polite' });
-  const dialog = el('dialog', { class: 'review', 'aria-labelledby': 'review-title', onclose: () => dialog.remove() },
-    el('h2', { id: 'review-title' }, text(change.title)), content);
   const close = (label) => el('button', { type: 'button', class: 'close', onclick: () => dialog.close() }, label);
-  const show = (...children) => {
-    content.replaceChildren(el('div', null, children));
+  const lastButtons = el('div', { class: 'buttons' }, close('Close'));
+  const submission = new Submission(null, () => {
+    lastButtons.hidden = Boolean(submission.feedback.querySelector('.close'));
     // Enter must not apply a change that has not been read.
-    (content.querySelector('input') ?? content.querySelector('.close')).focus({ preventScroll: true });
-  };
-  const open = () => {
-    document.body.append(dialog);
-    dialog.showModal();
-  };
-  const offer = ({ label, open: openOther }) => el('button', { type: 'button', class: 'risky', onclick: () => { dialog.close(); openOther(); } }, label);
-  const fail = (message, alternative = null) => {
+    (dialog.querySelector('input') ?? dialog.querySelector('.close')).focus({ preventScroll: true });
+  });
+  const offer = ({ label, open }) => el('button', { type: 'button', class: 'risky', onclick: () => { dialog.close(); open(); } }, label);
+  const recover = (failure) => {
     // The user may have closed the dialog while the change was running.
-    if (!dialog.open) open();
-    show(notice('bad', message), el('div', { class: 'buttons' }, el('button', { type: 'button', onclick: load }, 'Preview again'), alternative && offer(alternative), close('Close')));
+    if (!dialog.open && failure?.status !== 401) openDialog(dialog);
+    return el('div', { class: 'buttons' }, el('button', { type: 'button', onclick: load }, 'Preview again'), failure?.status === 409 && change.alternative && offer(change.alternative), close('Close'));
   };
-  const apply = async (plan) => {
-    show(el('p', { class: 'quiet', role: 'status' }, 'Applying the change…'), el('div', { class: 'buttons' }, close('Close')));
-    try {
-      const result = await post(change.path, plan);
-      if (!result.done) return fail(['The change was applied only in part.', gapList(result.missing)]);
-      dialog.close();
-      change.done(result);
-    } catch (failure) {
-      fail(text(failure.message), failure.status === 409 ? change.alternative : null);
-    }
+  const describeResult = (result) => {
+    if (!result.done) return [notice('bad', 'The change was applied only in part.', gapList(result.missing)), recover()];
+    dialog.close();
+    change.done(result);
+    return null;
   };
-  async function load() {
-    show(el('p', { class: 'quiet', role: 'status' }, 'Working out the consequences…'), el('div', { class: 'buttons' }, close('Cancel')));
-    try {
-      const preview = await post(`${change.path}/preview`, change.form ?? {});
-      if (preview.obstacle) return show(notice('warning', text(preview.obstacle)), el('div', { class: 'buttons' }, close('Close')));
-      show(change.describe(preview),
-        preview.warnings.map((warning) => notice('warning', text(warning))),
-        preview.missing.length > 0 && notice('warning', 'This preview is incomplete.', gapList(preview.missing)),
-        terminal(preview.command),
-        confirmation(preview.confirm, change.label, () => apply(preview.plan), close('Cancel')));
-    } catch (failure) {
-      show(notice('bad', text(failure.message)), el('div', { class: 'buttons' }, close('Close')));
-    }
-  }
-  open();
+  const describePreview = (preview) => (preview.obstacle ? notice('warning', text(preview.obstacle)) : [
+    change.describe(preview),
+    preview.warnings.map((warning) => notice('warning', text(warning))),
+    preview.missing.length > 0 && notice('warning', 'This preview is incomplete.', gapList(preview.missing)),
+    terminal(preview.command),
+    confirmation(preview.confirm, change.label, () => submission.apply(change.path, preview.plan, describeResult, { recover }), close('Cancel')),
+  ]);
+  const load = () => submission.preview(change.path, change.form ?? {}, describePreview);
+  const dialog = openDialog(el('dialog', { class: 'review', 'aria-labelledby': 'review-title' },
+    el('h2', { id: 'review-title' }, text(change.title)), submission.feedback, lastButtons));
   load();
 }
 
@@ -84,11 +68,6 @@ function confirmation(name, label, apply, cancel) {
   return el('form', { onsubmit: (event) => { event.preventDefault(); apply(); } },
     Boolean(expected) && el('label', { class: 'field' }, el('span', null, 'Type ', el('code', null, text(name)), ' to confirm'), input),
     el('div', { class: 'buttons' }, button, cancel));
-}
-
-/** @param {{ what: string, why: string }[]} gaps */
-function gapList(gaps) {
-  return el('ul', null, gaps.map((gap) => el('li', null, text(gap.what), gap.why && [': ', text(gap.why)])));
 }
 
 /**

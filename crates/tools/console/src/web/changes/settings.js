@@ -2,7 +2,7 @@
 
 import { affectedGroups, lostRecords, review } from '/assets/changes/dialog.js';
 import { address, el, text } from '/assets/dom.js';
-import { duration, plural, size } from '/assets/format.js';
+import { exactDuration, plural, size } from '/assets/format.js';
 import { configs, field, notice, table } from '/assets/parts.js';
 
 /**
@@ -73,6 +73,6 @@ function describe({ changes, expiring }) {
 function shown(key, value, absent) {
   if (!value) return el('span', { class: 'quiet' }, value === null ? absent : 'empty');
   const number = Number(value);
-  const format = key.endsWith('.ms') ? duration : key.endsWith('.bytes') ? size : null;
+  const format = key.endsWith('.ms') ? exactDuration : key.endsWith('.bytes') ? size : null;
   return [el('code', null, text(value)), format !== null && number >= 1000 && number < 1e15 && ` (${format(number)})`];
 }

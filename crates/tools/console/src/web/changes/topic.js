@@ -3,7 +3,7 @@
 import { affectedGroups, lostRecords, review } from '/assets/changes/dialog.js';
 import { moveForm } from '/assets/changes/moves.js';
 import { address, el, text } from '/assets/dom.js';
-import { count, duration, plural, size, time } from '/assets/format.js';
+import { count, duration, plural, size, timeToSecond } from '/assets/format.js';
 import { field, notice, table, topicTabs } from '/assets/parts.js';
 
 export const manage = {
@@ -124,6 +124,6 @@ function remove(name, route, withNewRecords = false) {
 function undeleteWindow(ms) {
   if (ms === null) return notice('warning', 'You may not read the topic’s file.delete.delay.ms, so do not count on undeleting it.');
   if (ms <= 0) return notice('bad', 'This cannot be undone, because file.delete.delay.ms is 0.');
-  const until = ms < 1e13 && `, until ${time(Date.now() + ms).slice(0, 19)} if you delete it now`;
+  const until = ms < 1e13 && `, until ${timeToSecond(Date.now() + ms)} if you delete it now`;
   return el('p', null, 'You can ', el('strong', null, `undelete it for ${duration(ms)}`), until, ' (file.delete.delay.ms). A broker with a full disk removes its files at once.');
 }

@@ -2,7 +2,7 @@
 
 import { review } from '/assets/changes/dialog.js';
 import { address, el, text } from '/assets/dom.js';
-import { count, duration, plural, time } from '/assets/format.js';
+import { count, duration, plural, timeToSecond } from '/assets/format.js';
 import { table } from '/assets/parts.js';
 
 export const deletedTopics = {
@@ -15,7 +15,7 @@ export const deletedTopics = {
       { label: 'Topic', by: (row) => row.topic, cell: (row) => [text(row.topic), ' ', el('span', { class: 'quiet id' }, row.id)] },
       { label: 'Partitions', number: true, by: (row) => row.partitions, cell: (row) => count(row.partitions) },
       { label: 'Time left', number: true, by: (row) => row.left_ms, cell: (row) => duration(row.left_ms) },
-      { label: 'Until', cell: (row) => (row.left_ms < 1e13 ? time(row.until).slice(0, 19) : '–') },
+      { label: 'Until', cell: (row) => (row.left_ms < 1e13 ? timeToSecond(row.until) : '–') },
       { label: 'Action', writes: true, cell: (row) => el('button', { type: 'button', onclick: () => undelete(row, route) }, 'Undelete…') },
     ], data.deleted_topics, { search: (row) => row.topic, hint: 'Search topics', none: data.missing.length ? 'No deleted topic is known.' : 'No topic can be restored.' }),
   ],

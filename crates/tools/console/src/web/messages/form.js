@@ -1,14 +1,14 @@
 // The search form. Its state is the URL's parameters.
 
 import { address, el } from '/assets/dom.js';
-import { field } from '/assets/parts.js';
+import { field, timeField } from '/assets/parts.js';
 
 const FROM = [['newest', 'Newest first'], ['oldest', 'From the beginning'], ['offset', 'From an offset'], ['time', 'From a time']];
 /** Each language is named after the parameter that holds its text. */
 const LANGUAGES = {
   text: { label: 'Text', example: 'refund, or /order-[0-9]+/', hint: 'Finds text in keys and values, in any case. Put a regular expression between slashes.' },
-  filter: { label: 'Filter', example: 'value.amount > 100 and key contains "eu"', hint: 'As in ottla consume --filter: key, value.FIELD, raw.value, header.NAME, partition, offset, timestamp; ==, <, contains, matches, and, or, not.' },
-  sql: { label: 'SQL', example: 'select status, count(*) from orders group by 1', hint: 'As in ottla sql: the fields of the value, and _key, _partition, _offset, _time, _headers. Shift+Enter starts a new line.' },
+  filter: { label: 'Filter', example: 'value.amount > 100 and key contains "eu"', hint: 'As in ottla consume --filter: key, value.FIELD, raw.value, header.NAME, partition, offset, timestamp; ==, <, contains, matches, and, or, not. A time without an offset is UTC.' },
+  sql: { label: 'SQL', example: 'select status, count(*) from orders group by 1', hint: 'As in ottla sql: the fields of the value, and _key, _partition, _offset, _time, _headers. Times are UTC. Shift+Enter starts a new line.' },
 };
 const FIELDS = [['key', 'Key contains', 'text, or /expression/'], ['value', 'Value contains', 'text, or /expression/'],
   ['field', 'Field of the value', 'customer.name=Ann, or =/expression/'], ['header', 'Header', 'name, or name=text']];
@@ -26,7 +26,7 @@ export function searchForm(data, route) {
   const from = el('select', { name: 'from' }, FROM.map(([value, label]) => el('option', { value, selected: (query.get('from') ?? 'newest') === value }, label)));
   const offset = field('Offset', input('offset', { type: 'number', min: 0 }));
   const date = el('input', { type: 'datetime-local', step: 1, value: toLocalInput(query.get('time')) });
-  const at = field('Time', date);
+  const at = timeField(date);
   const partition = el('select', { name: 'partition' }, el('option', { value: '' }, 'All'),
     Array.from({ length: data.partitions }, (_, index) => el('option', { value: index, selected: query.get('partition') === String(index) }, index)));
   const scope = el('div', null,

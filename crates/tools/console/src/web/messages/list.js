@@ -1,6 +1,6 @@
 // The list of messages, with column headings. Its rows come from a page, a search and the live tail.
 
-import { el, text } from '/assets/dom.js';
+import { el, text, updateChildren } from '/assets/dom.js';
 import { count, size, time } from '/assets/format.js';
 import { FieldColumns, columnLabel } from '/assets/messages/columns.js';
 import { encodingSelect, encodingsOf, inline, listedDetails } from '/assets/messages/details.js';
@@ -111,13 +111,7 @@ export class MessageList {
   /** Updates the list in place, so that open rows and the focus stay. */
   draw() {
     const items = [...this.live.map((row) => this.item(row, 'new')), ...this.rows.slice(0, this.visible).map((row) => this.item(row, null))];
-    const wanted = new Set(items);
-    for (const item of [...this.list.children]) if (!wanted.has(item)) item.remove();
-    let next = this.list.firstChild;
-    for (const item of items) {
-      if (item === next) next = item.nextSibling;
-      else this.list.insertBefore(item, next);
-    }
+    updateChildren(this.list, items);
     this.frame.hidden = items.length === 0;
     this.whenEmpty.hidden = items.length > 0;
     this.more.hidden = this.rows.length <= this.visible;

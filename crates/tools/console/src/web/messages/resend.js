@@ -1,74 +1,48 @@
 // Writes a copy of a message to its own topic or another, after a preview.
 
-import { post } from '/assets/api.js';
 import { address, el, link, text } from '/assets/dom.js';
 import { plural } from '/assets/format.js';
-import { field, notice, terminal } from '/assets/parts.js';
+import { field, notice, openDialog, terminal } from '/assets/parts.js';
+import { Submission } from '/assets/submission.js';
 
 /**
  * @param {string} topic
  * @param {{ partition: number, offset: number }} row
  */
 export function resendButton(topic, row) {
-  return el('button', { type: 'button', class: 'writes resend', onclick: () => openDialog(topic, row) }, 'Resend…');
+  return el('button', { type: 'button', class: 'writes resend', onclick: () => resend(topic, row) }, 'Resend…');
 }
 
 /**
  * @param {string} topic
  * @param {{ partition: number, offset: number }} row
  */
-function openDialog(topic, row) {
+function resend(topic, row) {
   const path = address('topics', topic, 'messages', row.partition, row.offset, 'resend');
   const target = el('input', { name: 'topic', value: topic, required: true, spellcheck: 'false' });
   const partition = el('input', { name: 'partition', type: 'number', min: 0, placeholder: 'automatic' });
-  const feedback = el('div', { 'aria-live': 'polite' });
-  /** @type {object | null} The previewed request. Only this is ever sent. */
-  let plan = null;
-  let edits = 0;
-  const setPlan = (/** @type {object | null} */ next) => {
-    plan = next;
-    confirm.disabled = !plan;
-  };
-  const fail = (/** @type {any} */ failure) => feedback.replaceChildren(notice('bad', text(failure.message)));
-  const preview = async () => {
-    const edit = edits;
-    try {
-      const response = await post(`${path}/preview`, { topic: target.value.trim(), partition: partition.value === '' ? null : Number(partition.value) });
-      if (edit !== edits) return;
-      setPlan({ topic: response.topic, partition: response.partition, source: response.source });
-      feedback.replaceChildren(describe(response), terminal(response.command));
-    } catch (failure) {
-      if (edit === edits) fail(failure);
-    }
-  };
-  const send = async () => {
-    const request = plan;
-    setPlan(null);
-    try {
-      const written = await post(path, request);
-      const view = link(address('topics', written.topic, 'messages', written.partition, written.offset), 'View it');
-      view.addEventListener('click', () => dialog.close());
-      feedback.replaceChildren(notice('good', 'Written to ', text(written.topic), `, partition ${written.partition}, at offset ${written.offset}. `, view));
-    } catch (failure) {
-      fail(failure);
-    }
+  const describeWritten = (/** @type {any} */ written) => notice('good', 'Written to ', text(written.topic), `, partition ${written.partition}, at offset ${written.offset}. `,
+    link(address('topics', written.topic, 'messages', written.partition, written.offset), 'View it'));
+  const send = (/** @type {any} */ plan) => {
     close.focus();
+    submission.apply(path, { topic: plan.topic, partition: plan.partition, source: plan.source }, describeWritten, { uncertain: mayBeWritten(plan.topic) });
   };
-  const invalidate = () => {
-    edits += 1;
-    setPlan(null);
-    feedback.replaceChildren();
-  };
-  const confirm = el('button', { type: 'button', class: 'main', disabled: true, onclick: send }, 'Resend');
+  const preview = () => submission.preview(path, { topic: target.value.trim(), partition: partition.value === '' ? null : Number(partition.value) },
+    (plan) => [describe(plan), terminal(plan.command), el('button', { type: 'button', class: 'main', onclick: () => send(plan) }, 'Resend')]);
+  const form = el('form', { class: 'row', onsubmit: (/** @type {Event} */ event) => { event.preventDefault(); preview(); } },
+    field('To topic', target), field('Partition', partition), el('button', null, 'Preview'));
+  const submission = new Submission(form);
   const close = el('button', { type: 'button', onclick: () => dialog.close() }, 'Close');
-  const dialog = el('dialog', { 'aria-label': 'Resend a message', onclose: () => dialog.remove() },
+  const dialog = openDialog(el('dialog', { 'aria-label': 'Resend a message' },
     el('p', null, el('strong', null, `Resend the message at partition ${row.partition}, offset ${row.offset}`)),
-    el('form', { class: 'row', oninput: invalidate, onsubmit: (/** @type {Event} */ event) => { event.preventDefault(); preview(); } },
-      field('To topic', target), field('Partition', partition), el('button', null, 'Preview')),
-    feedback, el('div', { class: 'buttons' }, confirm, close));
-  document.body.append(dialog);
-  dialog.showModal();
+    form, submission.feedback, el('div', { class: 'buttons' }, close)));
   preview();
+}
+
+/** Describes a write whose outcome is unknown. @param {string} topic */
+export function mayBeWritten(topic) {
+  const messages = el('a', { href: address('topics', topic, 'messages'), target: '_blank', 'data-plain': true }, 'the newest messages');
+  return ['The message may have been written. Check ', messages, ' before you send it again.'];
 }
 
 /** @param {{ topic: string, partition: number, key_bytes: number | null, value_bytes: number | null, header_count: number }} plan */

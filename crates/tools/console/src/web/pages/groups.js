@@ -4,7 +4,7 @@ import { deleteGroupButton } from '/assets/changes/groups.js';
 import { lagCurves, spark } from '/assets/chart.js';
 import { address, el, link, text } from '/assets/dom.js';
 import { findingList } from '/assets/findings.js';
-import { count, duration, plural, time } from '/assets/format.js';
+import { count, duration, plural, timeToSecond } from '/assets/format.js';
 import { assigned, empty, groupLink, mark, notice, table, topicLink } from '/assets/parts.js';
 import { PROBLEMS, behind, problem } from '/assets/pages/topics.js';
 import { ResetForm } from '/assets/pages/reset.js';
@@ -63,7 +63,7 @@ function groupState(name) {
 // Explains where the lag history comes from, or why there is none.
 function since(ms) {
   return el('p', { class: 'quiet' }, ms
-    ? `History since ${time(ms).slice(0, 16)}: each group’s coordinator samples it once a minute, and keeps a day in memory for the groups that lag most.`
+    ? `History since ${timeToSecond(ms)}: each group’s coordinator samples it once a minute, and keeps a day in memory for the groups that lag most.`
     : '');
 }
 
@@ -103,7 +103,7 @@ const EVENTS_SHOWN = 12;
  */
 function timeline(keep, { timeline: events, timeline_since }) {
   if (!events) return [];
-  const item = (/** @type {(typeof events)[0]} */ event) => el('li', null, el('span', { class: 'quiet' }, time(event.time_ms).slice(0, 19)), el('span', { class: event.is_failure && 'warning' }, text(event.text)));
+  const item = (/** @type {(typeof events)[0]} */ event) => el('li', null, el('span', { class: 'quiet' }, timeToSecond(event.time_ms)), el('span', { class: event.is_failure && 'warning' }, text(event.text)));
   const newest = events.toReversed();
   const remember = (/** @type {{ target: HTMLDetailsElement }} */ event) => { keep.allEvents = event.target.open; };
   return [
@@ -111,7 +111,7 @@ function timeline(keep, { timeline: events, timeline_since }) {
     el('ol', { class: 'timeline' }, newest.slice(0, EVENTS_SHOWN).map(item)),
     newest.length > EVENTS_SHOWN && el('details', { open: keep.allEvents, ontoggle: remember },
       el('summary', null, plural(newest.length - EVENTS_SHOWN, 'earlier event')), el('ol', { class: 'timeline' }, newest.slice(EVENTS_SHOWN).map(item))),
-    el('p', { class: 'quiet' }, `${events.length ? 'Complete' : 'No event'} since ${time(timeline_since).slice(0, 19)}.`),
+    el('p', { class: 'quiet' }, `${events.length ? 'Complete' : 'No event'} since ${timeToSecond(timeline_since)}.`),
   ];
 }
 

@@ -1,9 +1,9 @@
 // Resets a group's offsets: previews the changes, then applies exactly those.
 
-import { post } from '/assets/api.js';
 import { address, el, text } from '/assets/dom.js';
 import { count, plural } from '/assets/format.js';
-import { field, notice, table, terminal } from '/assets/parts.js';
+import { field, gapList, notice, table, terminal, timeField } from '/assets/parts.js';
+import { Submission } from '/assets/submission.js';
 
 const KINDS = [['earliest', 'To the beginning'], ['latest', 'To the end'], ['time', 'To a time'], ['offset', 'To an offset'], ['shift', 'By a number of records']];
 
@@ -13,19 +13,20 @@ export class ResetForm {
   #kind = el('select', { onchange: () => this.#showFields() }, KINDS.map(([value, label]) => el('option', { value }, label)));
   #number = el('input', { type: 'number' });
   #date = el('input', { type: 'datetime-local', step: 1 });
-  #fields = { partition: field('Partition', this.#partition), number: field('Number', this.#number), date: field('Time', this.#date) };
-  #result = el('div', { 'aria-live': 'polite' });
+  #fields = { partition: field('Partition', this.#partition), number: field('Number', this.#number), date: timeField(this.#date) };
+  #submission;
 
   /** @param {{ id: string }} group @param {{ reload: () => void }} route */
   constructor({ id }, route) {
+    const path = address('groups', id, 'reset');
     const preview = (/** @type {Event} */ event) => {
       event.preventDefault();
-      return showResult(this.#result, () => post(address('groups', id, 'reset', 'preview'), this.#request()), (plan) => renderPlan(plan, id, this.#result, route));
+      this.#submission.preview(path, this.#request(), (plan) => renderPlan(plan, path, this.#submission, route));
     };
     const { partition, number, date } = this.#fields;
-    this.node = el('details', { class: 'panel writes' }, el('summary', null, 'Reset offsets'),
-      el('form', { class: 'row', onsubmit: preview }, field('Topic', this.#topic), partition, field('Reset', this.#kind), number, date, el('button', { class: 'main' }, 'Show what would change')),
-      this.#result);
+    const form = el('form', { class: 'row', onsubmit: preview }, field('Topic', this.#topic), partition, field('Reset', this.#kind), number, date, el('button', { class: 'main' }, 'Show what would change'));
+    this.#submission = new Submission(form);
+    this.node = el('details', { class: 'panel writes' }, el('summary', null, 'Reset offsets'), form, this.#submission.feedback);
     this.#showFields();
   }
 
@@ -42,7 +43,7 @@ export class ResetForm {
     this.#partition.value = partition;
     this.#kind.value = 'offset';
     this.#number.value = '';
-    this.#result.replaceChildren();
+    this.#submission.edited();
     this.#showFields();
     this.node.open = true;
     this.#number.focus();
@@ -54,6 +55,7 @@ export class ResetForm {
     this.#fields.date.hidden = this.#kind.value !== 'time';
     // An empty number would pass for offset 0.
     this.#number.required = !this.#fields.number.hidden;
+    this.#date.required = !this.#fields.date.hidden;
   }
 
   #request() {
@@ -65,14 +67,6 @@ export class ResetForm {
       ...(!number.hidden && { value: Number(this.#number.value) }),
       ...(!date.hidden && { value: new Date(this.#date.value).getTime() }),
     };
-  }
-}
-
-async function showResult(container, load, draw) {
-  try {
-    container.replaceChildren(...[draw(await load())].flat().filter(Boolean));
-  } catch (failure) {
-    container.replaceChildren(notice('bad', text(failure.message)));
   }
 }
 
@@ -91,13 +85,13 @@ function difference(step) {
   return by < 0 ? `reads ${plural(-by, 'record')} again` : `skips ${plural(by, 'record')}`;
 }
 
-function renderPlan(plan, id, result, route) {
+function renderPlan(plan, path, submission, route) {
   const changes = plan.steps.filter((step) => step.from !== step.to);
-  const apply = () => showResult(result, () => post(address('groups', id, 'reset'), changes), (done) => {
+  const apply = () => submission.apply(path, changes, (done) => {
     route.reload();
     return done.done
       ? notice('good', `${plural(changes.length, 'offset')} changed.`)
-      : notice('bad', 'Some offsets were not changed: ', done.missing.map((gap) => [text(gap.what), ': ', text(gap.why), '. ']));
+      : notice('bad', 'Some offsets were not changed.', gapList(done.missing));
   });
   return [
     plan.missing.length > 0 && notice('warning', 'Skipped because they are unavailable: ', plan.missing.map((gap) => [text(gap.what), ' '])),

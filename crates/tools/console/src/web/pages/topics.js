@@ -1,10 +1,10 @@
 // The list of topics with their consumer groups, and the details of one topic.
 
-import { post } from '/assets/api.js';
 import { editableConfigs } from '/assets/changes/settings.js';
 import { address, el, link, text } from '/assets/dom.js';
 import { count, duration, plural, size } from '/assets/format.js';
-import { empty, field, groupLink, mark, notice, table, topicLink, topicTabs } from '/assets/parts.js';
+import { empty, field, groupLink, mark, table, topicLink, topicTabs } from '/assets/parts.js';
+import { Submission } from '/assets/submission.js';
 
 export const topics = {
   title: () => 'Topics',
@@ -81,18 +81,14 @@ function amount({ lag, behind_ms }) {
 function create(route, isFirst) {
   const name = el('input', { required: true, maxlength: 249, pattern: '[a-zA-Z0-9._\\-]+', title: 'letters, digits, dots, underscores and dashes' });
   const partitions = el('input', { type: 'number', min: 1, max: 10000, placeholder: 'default' });
-  const feedback = el('div');
-  const submit = async (event) => {
+  const submit = (event) => {
     event.preventDefault();
-    try {
-      await post('/topics', { name: name.value, partitions: partitions.value === '' ? null : Number(partitions.value) });
-      route.go(address('topics', name.value, 'produce'));
-    } catch (failure) {
-      feedback.replaceChildren(notice('bad', text(failure.message)));
-    }
+    const topic = { name: name.value, partitions: partitions.value === '' ? null : Number(partitions.value) };
+    submission.apply('/topics', topic, (created) => route.go(address('topics', created.name, 'produce')), { uncertain: 'The topic may have been created. The list shows it if so.' });
   };
-  return el('details', { class: 'panel writes', open: isFirst }, el('summary', null, 'Create a topic'),
-    el('form', { class: 'row', onsubmit: submit }, field('Name', name), field('Partitions', partitions), el('button', { class: 'main' }, 'Create')), feedback);
+  const form = el('form', { class: 'row', onsubmit: submit }, field('Name', name), field('Partitions', partitions), el('button', { class: 'main' }, 'Create'));
+  const submission = new Submission(form);
+  return el('details', { class: 'panel writes', open: isFirst }, el('summary', null, 'Create a topic'), form, submission.feedback);
 }
 
 export const named = (tab) => ({
