@@ -153,7 +153,9 @@ fn select<'a>(
     let names: Option<HashSet<&Str>> = requested_keys(entry).map(|names| names.iter().collect());
     let is_selected = |row: &&DescribeConfigsResourceResult| match &names {
         Some(names) => names.contains(&row.name),
-        None => *row.name != *OTTLA_IMPORT_SOURCE_TOPIC_ID.name(),
+        None => {
+            ![OTTLA_IMPORT_SOURCE_TOPIC_ID.name(), keys::OTTLA_IMPORT_HISTORY.name()].contains(&&*row.name)
+        }
     };
     let selected: Vec<_> = rows.filter(is_selected).collect();
     budget.take(selected.iter().map(|row| estimated_bytes(row)).sum())?;

@@ -63,6 +63,8 @@ config_keys! {
     /// for a decommission and for the moves that ottla commands start.
     OTTLA_BALANCE_THROTTLE_BYTES_PER_SECOND = "ottla.balance.throttle.bytes.per.second",
         long().default("52428800").at_least(1).cluster_wide().medium();
+    /// What `ottla import` has copied into this cluster, as CLUSTER_ID:KIND. DescribeConfigs returns it only when asked for it by name.
+    OTTLA_IMPORT_HISTORY = "ottla.import.history", list().default("").cluster_wide().low().internal();
     /// Whether an out-of-sync replica can become leader as a last resort, which can lose records.
     UNCLEAN_LEADER_ELECTION_ENABLE = "unclean.leader.election.enable",
         boolean().default("false").cluster_wide().high();
