@@ -1,7 +1,7 @@
 //! Replication between brokers and leadership.
 
 use super::ConfigKey;
-use crate::key::{boolean, int, long, string};
+use crate::key::{boolean, int, list, long, string};
 
 config_keys! {
     REPLICATION for Broker
