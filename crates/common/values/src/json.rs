@@ -47,6 +47,21 @@ pub fn write_compact(text: &str, out: &mut String) {
 /// Returns the content of a valid string. Half of a surrogate pair is valid JSON, and becomes U+FFFD.
 #[must_use]
 pub fn unescape(json: &str) -> Cow<'_, str> {
+    unescape_or(json, || char::REPLACEMENT_CHARACTER)
+}
+
+/// Returns the content of a valid string, unless it has half of a surrogate pair.
+#[must_use]
+pub fn unescape_exactly(json: &str) -> Option<Cow<'_, str>> {
+    let mut is_exact = true;
+    let text = unescape_or(json, || {
+        is_exact = false;
+        char::REPLACEMENT_CHARACTER
+    });
+    is_exact.then_some(text)
+}
+
+fn unescape_or(json: &str, mut unpaired: impl FnMut() -> char) -> Cow<'_, str> {
     let mut rest = json.get(1..json.len().saturating_sub(1)).unwrap_or_default();
     if !rest.contains('\\') {
         return rest.into();
@@ -61,7 +76,7 @@ pub fn unescape(json: &str) -> Cow<'_, str> {
             rest = &rest[6..];
             Some(unit)
         });
-        text.extend(char::decode_utf16(units).map(|c| c.unwrap_or(char::REPLACEMENT_CHARACTER)));
+        text.extend(char::decode_utf16(units).map(|c| c.unwrap_or_else(|_| unpaired())));
         if rest.len() == length {
             let mut chars = rest.chars();
             text.extend(chars.nth(1).map(|c| match c {
@@ -76,6 +91,15 @@ pub fn unescape(json: &str) -> Cow<'_, str> {
         }
     }
     (text + rest).into()
+}
+
+/// Returns the length of the string, number or word that starts the text.
+///
+/// # Errors
+/// The byte offset at which the text stops being one.
+pub fn scalar_length(text: &str) -> Result<usize, usize> {
+    let mut scanner = Scanner { text, at: 0 };
+    scanner.scalar().map(|()| scanner.at).ok_or(scanner.at)
 }
 
 /// Checks and skips tokens. Its methods return `None` at a syntax error.
@@ -162,7 +186,9 @@ impl<'a> Scanner<'a> {
     fn string(&mut self) -> Option<()> {
         self.at += 1;
         loop {
-            self.at += self.rest().iter().position(|byte| matches!(byte, b'"' | b'\\' | ..b' '))?;
+            let rest = self.rest();
+            self.at +=
+                rest.iter().position(|byte| matches!(byte, b'"' | b'\\' | ..b' ')).unwrap_or(rest.len());
             self.at += match self.rest() {
                 [b'"', ..] => break,
                 [b'\\', b'"' | b'\\' | b'/' | b'b' | b'f' | b'n' | b'r' | b't', ..] => 2,

@@ -1,7 +1,9 @@
-//! The parser (RFC 8259).
+//! Builds the tree. The grammar of strings and numbers is that of `values`.
 
 use std::collections::HashMap;
 use std::collections::hash_map::Entry;
+
+use values::json::{scalar_length, unescape_exactly};
 
 use super::tree::Json;
 
@@ -81,14 +83,12 @@ impl<'a> Parser<'a> {
             Some(b'{') => self.object(depth + 1),
             Some(b'[') => self.array(depth + 1),
             Some(b'"') => self.string().map(Json::String),
-            Some(b'N' | b'I' | b'-') if let Some(word) = self.non_finite() => {
-                Ok(Json::Number(word.to_owned()))
-            }
-            Some(b'-' | b'0'..=b'9') => self.number(),
-            _ if self.eat("true") => Ok(Json::Bool(true)),
-            _ if self.eat("false") => Ok(Json::Bool(false)),
-            _ if self.eat("null") => Ok(Json::Null),
-            _ => Err(self.expected("a value")),
+            _ => match self.scalar()? {
+                "true" => Ok(Json::Bool(true)),
+                "false" => Ok(Json::Bool(false)),
+                "null" => Ok(Json::Null),
+                number => Ok(Json::Number(number.to_owned())),
+            },
         }
     }
 
@@ -122,83 +122,29 @@ impl<'a> Parser<'a> {
         Ok(Json::Object(merge_duplicates(members)))
     }
 
-    fn number(&mut self) -> Result<Json, SyntaxError> {
-        let start = self.position;
-        self.eat("-");
-        if !self.eat("0") {
-            self.digits()?;
-        }
-        if self.eat(".") {
-            self.digits()?;
-        }
-        if self.eat("e") || self.eat("E") {
-            if !self.eat("+") {
-                self.eat("-");
-            }
-            self.digits()?;
-        }
-        Ok(Json::Number(self.text[start..self.position].to_owned()))
-    }
-
-    fn non_finite(&mut self) -> Option<&'static str> {
-        (self.extension == Extension::NonFinite).then_some(())?;
-        ["NaN", "Infinity", "-Infinity"].into_iter().find(|word| self.eat(word))
-    }
-
-    fn digits(&mut self) -> Result<(), SyntaxError> {
-        if self.take_while(|byte| byte.is_ascii_digit()).is_empty() {
-            return Err(self.expected("a digit"));
-        }
-        Ok(())
-    }
-
     fn string(&mut self) -> Result<String, SyntaxError> {
-        if !self.eat("\"") {
+        if self.peek() != Some(b'"') {
             return Err(self.expected("a name in double quotes"));
         }
-        let mut text = String::new();
-        loop {
-            text.push_str(self.take_while(|byte| byte >= b' ' && byte != b'"' && byte != b'\\'));
-            if self.eat("\"") {
-                return Ok(text);
-            }
-            if !self.eat("\\") {
-                return Err(self.expected("the closing '\"'"));
-            }
-            text.push(self.escape()?);
+        let text = unescape_exactly(self.scalar()?).map(String::from);
+        text.ok_or_else(|| self.error("unpaired UTF-16 surrogate".to_owned()))
+    }
+
+    fn scalar(&mut self) -> Result<&'a str, SyntaxError> {
+        let rest = self.rest();
+        let is_non_finite = rest.starts_with(['N', 'I']) || rest.starts_with("-I");
+        if is_non_finite && self.extension != Extension::NonFinite {
+            return Err(self.expected("a value"));
         }
-    }
-
-    fn escape(&mut self) -> Result<char, SyntaxError> {
-        let character = match self.peek() {
-            Some(byte @ (b'"' | b'\\' | b'/')) => char::from(byte),
-            Some(b'b') => '\u{8}',
-            Some(b'f') => '\u{c}',
-            Some(b'n') => '\n',
-            Some(b'r') => '\r',
-            Some(b't') => '\t',
-            Some(b'u') => return self.unicode_escape(),
-            _ => return Err(self.expected("an escape sequence (write a backslash as \\\\)")),
-        };
-        self.position += 1;
-        Ok(character)
-    }
-
-    fn unicode_escape(&mut self) -> Result<char, SyntaxError> {
-        self.position += 1;
-        let first = self.code_unit()?;
-        let is_pair = (0xD800..0xDC00).contains(&first) && self.eat("\\u");
-        let second = if is_pair { self.code_unit()? } else { 0 };
-        let decoded = char::decode_utf16([first, second]).next().and_then(Result::ok);
-        decoded.ok_or_else(|| self.error("unpaired UTF-16 surrogate".to_owned()))
-    }
-
-    fn code_unit(&mut self) -> Result<u16, SyntaxError> {
-        let digits = self.rest().get(..4).filter(|digits| !digits.starts_with('+'));
-        let unit = digits.and_then(|digits| u16::from_str_radix(digits, 16).ok());
-        let unit = unit.ok_or_else(|| self.expected("four hexadecimal digits"))?;
-        self.position += 4;
-        Ok(unit)
+        let scanned = scalar_length(rest);
+        let (Ok(length) | Err(length)) = scanned;
+        self.position += length;
+        scanned.map(|_| &rest[..length]).map_err(|_| match rest.as_bytes() {
+            [b'"', ..] if self.eat("\\") => self.expected("an escape sequence (write a backslash as \\\\)"),
+            [b'"', ..] => self.expected("the closing '\"'"),
+            _ if length > 0 => self.expected("a digit"),
+            _ => self.expected("a value"),
+        })
     }
 
     fn skip_whitespace(&mut self) {

@@ -35,6 +35,7 @@ pub(super) enum Origin<'a> {
 
 impl<'a> Input<'a> {
     pub(super) fn read(text: &'a str, strictness: Strictness) -> Result<Self, SchemaError> {
+        // Clients send a file's mark within their JSON, so stored schemas have it too.
         let text = text.trim_start_matches('\u{feff}');
         if !is_base64(text) {
             return Self::from_text(text, strictness);
