@@ -91,6 +91,8 @@ fn operands_are_converted_as_in_sql() {
             r#"{"a": {"y": 1, "x": [2]}, "b": {"x":[2],"y":1}}"#,
             r#"value.a == value.b and value.a matches '^."x":.2'"#,
         ),
+        (r#"{"a": [1, 0.50], "b": [1.0, 0.5]}"#, "value.a == value.b"),
+        (r#"{"a": [18446744073709551616], "b": [18446744073709551617]}"#, "value.a != value.b"),
         (r#"{"a": [[1], "7"], "b": [1]}"#, "value.a contains value.b and value.a contains 7"),
         (r#" "a\u0062" "#, "value == 'ab' and header == null and header[0] == null"),
         (r#"{"a": "99"}"#, "value.a < 100 and value.a == 99.0"),
@@ -135,4 +137,22 @@ fn whatever_cannot_be_read_or_compared_is_counted() {
     assert_eq!(filter.unknown_field().unwrap(), "no record that was read has the field \"value.b.typo\"");
     let omitted = "the filter left out 3 records, first orders-2@1: it has no fields, because it is not JSON and was not decoded";
     assert_eq!(filter.omitted().unwrap(), omitted);
+}
+
+#[test]
+fn a_tombstone_matches_if_the_deleted_value_may_have() {
+    let tombstone = Record { value: None, headers: Vec::new(), ..record() };
+    for (text, matches) in [
+        ("value.amount > 100", true),
+        ("not (value.amount > 100)", true),
+        ("value.who != null and header.region == 'eu'", true),
+        ("key == 17 and value.ok", true),
+        ("key == 18 or value.ok", true),
+        ("value == null", true),
+        ("key == 18 and value.ok", false),
+        ("not (key == 17 or value.ok)", false),
+        ("value != null and value.ok", false),
+    ] {
+        assert_eq!(Filter::parse(text).unwrap().may_match_deleted_value(&tombstone), matches, "{text}");
+    }
 }
