@@ -14,6 +14,7 @@
 //! A failed sync is never repeated. The kernel reports it once and drops what it could not write, so a second one
 //! would succeed and mean nothing: the log directory is offline for as long as the process lives.
 
+mod bypass;
 mod direct;
 mod frames;
 mod growth;
@@ -45,6 +46,7 @@ use crate::fs::serving::run_blocking;
 use crate::fs::{Device, File, Fs};
 use crate::journal::{Frame, Journal};
 use crate::wakeups;
+use bypass::Bypasses;
 use direct::{DirectQueue, DirectRound};
 use frames::Framing;
 use requests::Requests;
@@ -76,6 +78,7 @@ struct Shared {
     offline: AtomicBool,
     rounds: AtomicU64,
     files_synced: AtomicU64,
+    bypasses: Bypasses,
     /// Logs that wait for the next frame, where it is decided how they become durable.
     requests: Mutex<Requests>,
     framing: Mutex<Framing>,
@@ -132,6 +135,7 @@ impl Flusher {
             offline: AtomicBool::new(false),
             rounds: AtomicU64::new(0),
             files_synced: AtomicU64::new(0),
+            bypasses: Bypasses::default(),
             requests: Mutex::default(),
             is_journal_busy: AtomicBool::new(false),
             writers: Writers::default(),
@@ -212,6 +216,11 @@ impl Flusher {
         self.shared.framing.lock().journal.policy.begin_gathering();
     }
 
+    #[cfg(test)]
+    pub(crate) fn is_reporting(&self) -> bool {
+        self.shared.framing.lock().is_reporting
+    }
+
     /// Allows syncs of the whole file system, if it supports them. `file` lies in the log directory.
     pub(crate) fn use_file_system_of(&self, file: &Arc<dyn File>) {
         if let Some((files_min, id)) = file.file_system_sync_min().zip(file.file_system_id()) {
@@ -269,6 +278,11 @@ impl Flusher {
     #[must_use]
     pub fn files_synced(&self) -> u64 {
         self.shared.files_synced.load(Ordering::Relaxed)
+    }
+
+    /// Returns how often a flush request has bypassed the journal, by reason.
+    pub fn bypasses(&self) -> impl Iterator<Item = (&'static str, u64)> {
+        self.shared.bypasses.counts()
     }
 
     /// Starts the threads that have work but failed to start earlier. Call this periodically.

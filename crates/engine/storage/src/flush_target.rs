@@ -40,7 +40,7 @@ pub trait FlushTarget: Send + Sync {
     /// `step_max` bytes. May run on a serving thread.
     ///
     /// # Errors
-    /// The tail does not continue the log's durable records, so the log's own files must be synced.
+    /// The tail continues neither the log's durable records nor its direct sync, so the log's own files must be synced.
     fn journaled(&self, _tail: TailId, _step_max: u64) -> Result<Option<WriteBack>, TailOutdated> {
         Err(TailOutdated)
     }
@@ -70,13 +70,13 @@ pub enum Pending {
     Files {
         new_bytes: usize,
     },
-    /// Nothing more: its last tail is being written.
+    /// Nothing more: its last records are being written.
     InFlight,
     /// Only a thread that may block can find out.
     WouldBlock,
 }
 
-/// Whole batches at the end of a log. All earlier records are durable or in an earlier tail.
+/// Whole batches at the end of a log. All earlier records are durable, in an earlier tail, or in the direct sync in progress.
 #[derive(Clone, Debug)]
 pub struct Tail {
     pub partition: TopicPartition,

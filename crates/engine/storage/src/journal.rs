@@ -200,11 +200,6 @@ impl Journal {
         Some(members)
     }
 
-    /// Returns whether the journal takes such a tail if it has room.
-    pub(crate) fn wants(&self, tail: TailSize) -> bool {
-        tail.is_worth_journaling() && !(self.gathers() && self.is_large(tail))
-    }
-
     /// Returns whether large tails are left to gathered rounds. A journal on its own device takes no bandwidth from the logs.
     pub(crate) fn gathers(&self) -> bool {
         !self.is_on_own_device && self.policy.gathers()

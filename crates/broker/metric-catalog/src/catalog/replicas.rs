@@ -81,6 +81,8 @@ metrics! {
     JMX_FLUSH_999TH = Gauge "kafka_log_LogFlushStats_999thPercentile" ["name"];
     /// Files that were synced.
     FILES_SYNCED = Counter "ottla_files_synced_total" ["log_dir"];
+    /// Flush requests that bypassed the journal. The `reason` is `long`, `busy_disk`, `full`, `files` (as for a new segment) or `refused`.
+    JOURNAL_BYPASSES = Counter "ottla_flush_journal_bypasses_total" ["log_dir", "reason"];
     /// Log directories that are offline.
     OFFLINE_LOG_DIRS = Gauge "kafka_log_logmanager_offlinelogdirectorycount" [];
     /// 1 if the log directory is offline.

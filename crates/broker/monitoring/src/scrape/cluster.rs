@@ -188,6 +188,9 @@ fn collect_log_dirs(node: &Node, families: &mut Families) {
         families.set(catalog::LOG_DIR_OFFLINE, &[&path], dir.is_offline());
         families.set(catalog::LOG_DIR_REFUSES, &[&path], dir.refuses_records());
         families.set(catalog::FILES_SYNCED, &[&path], dir.flusher().files_synced());
+        for (reason, count) in dir.flusher().bypasses() {
+            families.set(catalog::JOURNAL_BYPASSES, &[&path, reason], count);
+        }
         if !dir.device().is_hung()
             && let Ok(space) = platform::file_system::space(dir.path())
         {

@@ -14,6 +14,7 @@ use model::{Offset, TopicPartition, Uuid};
 use parking_lot::MutexGuard;
 use platform::write_ring::Write;
 
+use super::bypass::Bypass;
 use super::requests::Requests;
 use super::{FlushTarget, Shared, Targets, offline};
 use crate::fault::Fault;
@@ -30,6 +31,8 @@ const INLINE_BYTES_MAX: usize = 256 << 10;
 pub(super) struct Framing {
     pub(super) journal: Journal,
     requests: Requests,
+    /// A thread is notifying the logs of ended frames. A second one could overtake it, and a log would find a gap before its tail.
+    pub(super) is_reporting: bool,
 }
 
 /// The logs that were offered to a frame, sorted by what becomes of them.
@@ -50,17 +53,19 @@ struct Selection {
 
 impl Framing {
     pub(super) fn new(journal: Journal) -> Self {
-        Self { journal, requests: Requests::default() }
+        Self { journal, requests: Requests::default(), is_reporting: false }
     }
 }
 
 impl Selection {
-    /// Takes the tails that the caller `wants`, as far as they fit into the next frame.
+    /// Takes the tails against which the caller has no `objection`, as far as they fit into the next frame. `bypassed` learns why each of the
+    /// other logs needs a direct round.
     fn of(
         journal: &Journal,
         targets: impl IntoIterator<Item = Arc<dyn FlushTarget>>,
         may_block: bool,
-        wants: impl Fn(TailSize) -> bool,
+        objection: impl Fn(TailSize) -> Option<Bypass>,
+        bypassed: impl Fn(Bypass),
     ) -> Self {
         let (mut selection, mut len, room) = (Self::default(), 0, journal.room());
         for target in targets {
@@ -68,10 +73,12 @@ impl Selection {
                 selection.postponed.push(target);
                 continue;
             }
+            let mut reason = None;
             let mut admits = |topic: &str, size: TailSize| {
-                let (is_wanted, end) = (wants(size), len + encoded_len(topic, size.len));
-                selection.is_full |= is_wanted && end > room;
-                if !is_wanted || end > room {
+                let end = len + encoded_len(topic, size.len);
+                reason = objection(size).or((end > room).then_some(Bypass::Full));
+                selection.is_full |= reason == Some(Bypass::Full);
+                if reason.is_some() {
                     return false;
                 }
                 len = end;
@@ -82,6 +89,7 @@ impl Selection {
             match target.take_tail(may_block, &mut admits) {
                 Pending::Tail(tail) => selection.tails.push((Some(target), tail)),
                 Pending::Files { new_bytes } => {
+                    bypassed(reason.unwrap_or(Bypass::Files));
                     selection.direct.push(target);
                     selection.direct_bytes += new_bytes;
                 }
@@ -91,6 +99,10 @@ impl Selection {
         }
         selection
     }
+}
+
+fn if_too_long(size: TailSize) -> Option<Bypass> {
+    (!size.is_worth_journaling()).then_some(Bypass::Long)
 }
 
 /// Deferred until the requesting thread has made all its appends.
@@ -142,15 +154,18 @@ impl Shared {
         mut framing: MutexGuard<'_, Framing>,
         may_block: bool,
     ) -> Option<Frame> {
-        let Framing { journal, requests } = &mut *framing;
+        let Framing { journal, requests, .. } = &mut *framing;
         std::mem::swap(requests, &mut self.requests.lock());
         // Frames are acknowledged in order, so small records would wait for a backlog that went through the journal.
-        let is_congested = self.device.is_congested();
-        let wants = |size| journal.wants(size) && !(is_congested && journal.is_large(size));
+        let is_disk_busy = self.device.is_congested() || journal.gathers();
+        let objection =
+            |size| if_too_long(size).or((is_disk_busy && journal.is_large(size)).then_some(Bypass::BusyDisk));
         let mut selection = match self.is_offline() {
             // A direct round reports that to each log.
             true => Selection { direct: requests.drain().collect(), ..Selection::default() },
-            false => Selection::of(journal, requests.drain(), may_block, wants),
+            false => Selection::of(journal, requests.drain(), may_block, objection, |reason| {
+                self.bypasses.add(reason);
+            }),
         };
         let frame = self.frame_of(framing, &mut selection);
         self.sync_directly(selection.direct, selection.direct_bytes);
@@ -170,7 +185,7 @@ impl Shared {
         direct: &mut Targets,
     ) -> Option<Frame> {
         let framing = self.framing.lock();
-        let mut selection = Selection::of(&framing.journal, targets, true, TailSize::is_worth_journaling);
+        let mut selection = Selection::of(&framing.journal, targets, true, if_too_long, drop);
         let frame = self.frame_of(framing, &mut selection);
         // A tail also counts as in flight if its frame has failed.
         direct.extend([selection.direct, selection.in_flight, selection.postponed].into_iter().flatten());
@@ -257,11 +272,18 @@ impl Shared {
         }
     }
 
+    /// Notifies the logs of the frames that have ended in order, unless another thread is doing that and will find them.
     pub(super) fn report_frames(self: &Arc<Self>) {
-        let take_ended = |written_back| {
-            let journal = &mut serving::lock(&self.framing).journal;
+        let mut is_reporter = false;
+        let mut take_ended = |written_back| {
+            let Framing { journal, is_reporting, .. } = &mut *serving::lock(&self.framing);
+            if *is_reporting && !is_reporter {
+                return None;
+            }
             journal.policy.observe_write_back(written_back);
             let ended = journal.take_ended();
+            is_reporter = ended.is_some();
+            *is_reporting = is_reporter;
             self.is_journal_busy.store(journal.is_busy(), Ordering::SeqCst);
             ended.map(|(logs, is_durable)| (logs, is_durable, journal.write_back_step_max()))
         };
@@ -285,7 +307,10 @@ impl Shared {
         for (log, tail) in logs {
             match is_durable.then(|| log.journaled(*tail, step_max)) {
                 Some(Ok(range)) => ranges.extend(range),
-                None | Some(Err(_)) => unflushed.push(Arc::clone(log)),
+                None | Some(Err(_)) => {
+                    self.bypasses.add(Bypass::Refused);
+                    unflushed.push(Arc::clone(log));
+                }
             }
         }
         self.sync_directly(unflushed, 0);

@@ -6,6 +6,7 @@ use model::Offset;
 use parking_lot::Mutex;
 
 use super::durability::SyncKind;
+use crate::flush_target::TailId;
 
 /// A boundary between two batches. Later ones compare as greater.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -35,6 +36,8 @@ pub(super) struct Backlog {
     written_back: (Offset, u64),
     /// The end of the batches that the direct sync in progress covers.
     flushing_end: Mutex<Option<LogPosition>>,
+    /// The tails that are durable in the journal and wait for that sync, joined into one.
+    early_tail: Option<TailId>,
 }
 
 impl Backlog {
@@ -49,6 +52,7 @@ impl Backlog {
             tail_start: None,
             written_back: (Offset::NONE, 0),
             flushing_end: Mutex::new(None),
+            early_tail: None,
         }
     }
 
@@ -113,10 +117,25 @@ impl Backlog {
         *self.flushing_end.lock() = end;
     }
 
-    /// Lets the next tail begin where the direct sync has ended, unless the log was changed under it.
-    pub(super) fn end_flush(&mut self, is_undisturbed: bool) {
+    pub(super) fn flushing_end(&self) -> Option<LogPosition> {
+        *self.flushing_end.lock()
+    }
+
+    /// Keeps a durable tail until the direct sync ends. Returns false if that sync would leave a gap before it.
+    pub(super) fn keep_early(&mut self, tail: TailId) -> bool {
+        let Some(LogPosition { offset: from, .. }) = *self.flushing_end.get_mut() else { return false };
+        let end = self.early_tail.map_or(from, |early| early.up_to);
+        if tail.from <= end && end < tail.up_to {
+            self.early_tail = Some(TailId { from, ..tail });
+        }
+        tail.from <= end
+    }
+
+    /// Lets the next tail begin where the direct sync has ended, unless the log was changed under it. Returns the tails that waited for it.
+    pub(super) fn end_flush(&mut self, is_undisturbed: bool) -> Option<TailId> {
         let end = self.flushing_end.get_mut().take().filter(|_| is_undisturbed);
         self.tail_start = self.tail_start.max(end);
+        self.early_tail.take()
     }
 
     /// Records that the active `segment` is synced up to `position`, and has `size` bytes.
@@ -139,6 +158,7 @@ impl Backlog {
     /// Makes the next flush sync the log's own files.
     pub(super) fn truncate(&mut self) {
         self.tail_start = None;
+        self.early_tail = None;
         // Most of the undurable bytes are gone.
         self.durable_bytes = self.appended_bytes;
     }

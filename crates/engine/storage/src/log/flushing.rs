@@ -93,11 +93,15 @@ impl Log {
     /// Records that all files of a `flush_handle` ending at `up_to` are synced. Records that were truncated since do not count.
     pub fn mark_flushed(&mut self, up_to: Offset) {
         let up_to = self.durability.end_sync(SyncKind::Direct, up_to.min(self.log_end_offset));
-        if let Some(stored) = &mut self.stored {
+        let early_tail = self.stored.as_mut().and_then(|stored| {
             stored.backlog.end_sync(SyncKind::Direct);
-            stored.backlog.end_flush(self.durability.is_undisturbed(SyncKind::Direct));
-        }
+            stored.backlog.end_flush(self.durability.is_undisturbed(SyncKind::Direct))
+        });
         self.mark_synced(up_to);
+        if let Some(tail) = early_tail {
+            // If it is outdated, whatever has disturbed the sync requests another one.
+            self.mark_journaled(tail);
+        }
     }
 
     /// Records that all files of a `settling_handle` ending at `up_to` are synced.

@@ -4,6 +4,9 @@
 //! │ durable │ in a frame in flight │ in a later frame │ the next tail │
 //!           ▲ durable_end                             ▲ tail_start    ▲ log_end_offset
 //! ```
+//!
+//! The next tail need not wait for a direct sync. If one covers offsets 0 to 99, a frame takes 100 to 109 meanwhile, and they count as
+//! durable when both have ended. Otherwise a busy log would collect too much during each sync ever to return to the journal.
 
 use std::sync::Arc;
 
@@ -11,6 +14,7 @@ use model::clamp;
 
 use super::Log;
 use super::backlog::LogPosition;
+use super::durability::SyncKind;
 use crate::flush_target::{Pending, Tail, TailId, TailSize, WriteBack};
 
 /// Journaled records are written back to the log's own file in steps. One large write would delay the flush
@@ -76,7 +80,10 @@ impl Log {
     /// sync.
     fn pending_tail(&self) -> Option<(LogPosition, TailSize)> {
         let stored = self.stored.as_ref()?;
-        let (start, active) = (stored.backlog.tail_start()?, stored.active());
+        let flushing_end =
+            stored.backlog.flushing_end().filter(|_| self.durability.is_undisturbed(SyncKind::Direct));
+        let start = stored.backlog.tail_start().max(flushing_end)?;
+        let active = stored.active();
         // A gap can be checkpointed only after the log's own files are synced.
         let can_wait = stored.unsynced.can_wait() && self.gaps.pending().is_none();
         if start.segment != active.base_offset || !can_wait {
@@ -103,6 +110,13 @@ impl Log {
             stored.backlog.mark_durable(tail.appended_bytes);
         }
         is_durable
+    }
+
+    /// Keeps a tail that [`Self::mark_journaled`] has refused, if it only has to wait for the direct sync in progress.
+    pub(crate) fn keep_early_tail(&mut self, tail: TailId) -> bool {
+        let may_continue = tail.truncations == self.durability.truncations()
+            && self.durability.is_undisturbed(SyncKind::Direct);
+        may_continue && self.stored.as_mut().is_some_and(|stored| stored.backlog.keep_early(tail))
     }
 
     /// Returns the journaled range whose write-back is due, given the length of the last tail.

@@ -121,7 +121,7 @@ impl FlushTarget for ManagedLog {
     fn journaled(&self, tail: TailId, step_max: u64) -> Result<Option<WriteBack>, TailOutdated> {
         let Ok(mut log) = self.lock() else { return Ok(None) };
         if !log.mark_journaled(tail) {
-            return Err(TailOutdated);
+            return log.keep_early_tail(tail).then_some(None).ok_or(TailOutdated);
         }
         let write_back = log.take_write_back(tail.len, step_max);
         drop(log);

@@ -225,6 +225,65 @@ fn a_frame_that_follows_a_failed_one_acknowledges_nothing() {
 }
 
 #[test]
+fn records_that_arrive_during_a_direct_round_are_journaled_and_durable_when_it_ends() {
+    for truncates in [false, true] {
+        let busy = Busy::new();
+        busy.append(10);
+        busy.flush();
+        busy.append(60 << 10);
+        let mut direct = busy.begin_frame();
+        for mut frame in [busy.begin_frame(), busy.begin_frame()] {
+            frame.sync();
+            frame.end();
+        }
+        assert_eq!(busy.durable_end(), Offset(2), "the frames have a gap before them");
+        for seed in 0..8 {
+            let after = Busy::on(busy.fs.crash(seed));
+            assert!(after.durable_end() >= Offset(2) && !after.logs.is_restored());
+        }
+        if truncates {
+            busy.log.truncate_to(Offset(4)).unwrap();
+            (0..2).for_each(|_| busy.append(20));
+        }
+        direct.sync();
+        direct.end();
+        if truncates {
+            assert_eq!(busy.durable_end(), Offset(4), "the frames have other records");
+            busy.flush();
+        } else {
+            let flusher = busy.log.dir().flusher();
+            assert!(flusher.begin_round().is_none(), "no second direct round is needed");
+            let bypasses: Vec<_> = flusher.bypasses().filter(|(_, count)| *count > 0).collect();
+            assert_eq!(bypasses, [("full", 1), ("files", 1)]);
+        }
+        busy.assert_outlives_power_cuts();
+    }
+}
+
+#[test]
+fn a_frame_that_ends_while_its_predecessor_is_reported_does_not_overtake_it() {
+    let busy = Busy::new();
+    busy.append(10);
+    busy.flush();
+    let [mut first, mut second] = [busy.begin_frame(), busy.begin_frame()];
+    first.sync();
+    second.sync();
+    let flusher = busy.log.dir().flusher();
+    std::thread::scope(|scope| {
+        let locked = busy.log.lock().unwrap();
+        scope.spawn(|| first.end());
+        while !flusher.is_reporting() {
+            std::thread::yield_now();
+        }
+        // This would wait for the log too, if it reported the frame itself.
+        second.end();
+        drop(locked);
+    });
+    assert_eq!(flusher.bypasses().find(|(reason, _)| *reason == "refused"), Some(("refused", 0)));
+    busy.assert_outlives_power_cuts();
+}
+
+#[test]
 fn a_frame_that_was_in_flight_during_a_truncation_acknowledges_nothing() {
     let busy = Busy::new();
     let mut round = busy.begin_frame();
