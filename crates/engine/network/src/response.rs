@@ -1,5 +1,6 @@
 //! Responses: bytes and slices of segment files, sent in order without copying record data.
 
+use std::collections::VecDeque;
 use std::io;
 use std::time::Duration;
 
@@ -32,6 +33,9 @@ const MAPPED_BYTES: usize = 64 << 10;
 /// Bytes of a slice read at once for encryption, where the map cannot serve them.
 const ENCRYPTED_BYTES: usize = 128 << 10;
 
+/// After sending this much, a connection lets its worker poll the sockets and run other tasks. A fast client never makes it wait.
+const TURN_BYTES: usize = 1 << 20;
+
 /// A part of a response.
 #[derive(Debug)]
 pub enum Part {
@@ -45,6 +49,41 @@ impl Part {
             Self::Bytes(bytes) => bytes.len(),
             Self::Slice(slice) => slice.len(),
         }
+    }
+}
+
+/// The parts of a response that are still to be sent, in pieces of at most [`TURN_BYTES`].
+struct Pieces {
+    /// Has no empty part.
+    parts: VecDeque<Part>,
+    turn_bytes: usize,
+}
+
+impl Pieces {
+    fn new(mut parts: Vec<Part>) -> Self {
+        parts.retain(|part| part.len() > 0);
+        Self { parts: parts.into(), turn_bytes: 0 }
+    }
+
+    fn has_more(&self) -> bool {
+        !self.parts.is_empty()
+    }
+
+    async fn next(&mut self) -> Option<Part> {
+        let piece = match self.parts.front_mut()? {
+            Part::Bytes(bytes) if bytes.len() > TURN_BYTES => Part::Bytes(bytes.split_to(TURN_BYTES)),
+            Part::Slice(slice) if slice.len() > TURN_BYTES => {
+                let rest = slice.part(TURN_BYTES..slice.len());
+                Part::Slice(std::mem::replace(slice, rest).part(0..TURN_BYTES))
+            }
+            _ => self.parts.pop_front()?,
+        };
+        if self.turn_bytes >= TURN_BYTES {
+            self.turn_bytes = 0;
+            tokio::task::yield_now().await;
+        }
+        self.turn_bytes += piece.len();
+        Some(piece)
     }
 }
 
@@ -93,13 +132,15 @@ impl Response {
             Stream::Plain(socket) => socket,
             Stream::Tls(stream) => return self.send_encrypted(stream, progress).await,
         };
-        if let [Part::Bytes(bytes)] = &self.parts[..] {
+        if let [Part::Bytes(bytes)] = &self.parts[..]
+            && bytes.len() <= TURN_BYTES
+        {
             return send_bytes(stream, bytes, false, &progress).await;
         }
         let small = self.parts.iter().map(Part::len).filter(|len| *len < SENDFILE_MIN);
         let mut gathered = Vec::with_capacity(small.sum::<usize>().min(GATHERED_BYTES + SENDFILE_MIN));
-        let mut parts = self.parts.into_iter().filter(|part| part.len() > 0).peekable();
-        while let Some(part) = parts.next() {
+        let mut pieces = Pieces::new(self.parts);
+        while let Some(part) = pieces.next().await {
             let is_small = part.len() < SENDFILE_MIN;
             if !is_small || gathered.len() >= GATHERED_BYTES {
                 send_bytes(stream, &gathered, true, &progress).await?;
@@ -108,7 +149,7 @@ impl Response {
             match part {
                 Part::Bytes(bytes) if is_small => gathered.extend_from_slice(&bytes),
                 Part::Slice(slice) if is_small => gathered = read(slice, gathered, &progress).await?,
-                Part::Bytes(bytes) => send_bytes(stream, &bytes, parts.peek().is_some(), &progress).await?,
+                Part::Bytes(bytes) => send_bytes(stream, &bytes, pieces.has_more(), &progress).await?,
                 Part::Slice(slice) => send_file(stream, slice, &progress).await?,
             }
         }
@@ -118,11 +159,10 @@ impl Response {
 
 impl Response {
     async fn send_encrypted(self, stream: &TlsStream, progress: impl Fn()) -> io::Result<()> {
-        let mut parts = self.parts.into_iter().peekable();
-        while let Some(part) = parts.next() {
-            let more = parts.peek().is_some();
+        let mut pieces = Pieces::new(self.parts);
+        while let Some(part) = pieces.next().await {
             match part {
-                Part::Bytes(bytes) => stream.send(&bytes, more, &progress).await?,
+                Part::Bytes(bytes) => stream.send(&bytes, pieces.has_more(), &progress).await?,
                 Part::Slice(slice) => send_slice_encrypted(stream, &slice, &progress).await?,
             }
         }
@@ -297,6 +337,28 @@ mod tests {
         let mut received = vec![0; response.len()];
         tokio::try_join!(response.send(&server, || {}), client.read_exact(&mut received)).unwrap();
         assert!(received == contents.concat());
+    }
+
+    #[tokio::test]
+    async fn a_long_response_lets_other_tasks_run_and_keeps_its_bytes() {
+        let bytes: Bytes = (0..=250).cycle().take(2 * TURN_BYTES + 7).collect();
+        let parts = vec![
+            Part::Bytes(bytes.clone()),
+            Part::Bytes(Bytes::new()),
+            Part::Slice(LogSlice::of_bytes(bytes.clone())),
+        ];
+        let mut pieces = Pieces::new(parts);
+        let other = tokio::spawn(async {});
+        let mut sent = Vec::new();
+        while let Some(piece) = pieces.next().await {
+            assert_eq!(other.is_finished(), !sent.is_empty());
+            assert!((1..=TURN_BYTES).contains(&piece.len()));
+            match piece {
+                Part::Bytes(bytes) => sent.extend(bytes),
+                Part::Slice(slice) => sent.extend(slice.in_memory().unwrap()),
+            }
+        }
+        assert!(sent == bytes.repeat(2));
     }
 
     #[tokio::test]

@@ -1,8 +1,8 @@
-//! Keeps sockets polled while a worker is stuck in a request that was expected to be cheap.
+//! Keeps sockets polled while a worker is busy with one request.
 //!
 //! In tokio, an idle worker polls the sockets. When it wakes up with a single task it runs that task itself, and the other idle workers stay
-//! asleep: until the task yields, no thread is in `epoll_wait`. The watchdog notices a worker that has not parked for a while and wakes
-//! another one. It only ticks while requests arrive, so an idle broker does not wake up for it.
+//! asleep: until the task yields, no thread is in `epoll_wait`. So a worker wakes another one before work that it knows to be long. If a
+//! request was expected to be cheap, the watchdog notices that its worker has not parked for a while. It only ticks while requests arrive, so an idle broker does not wake up for it.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -20,6 +20,14 @@ static ARMED: Notify = Notify::const_new();
 pub(crate) fn arm() {
     if !IS_ARMED.load(Ordering::SeqCst) && !IS_ARMED.swap(true, Ordering::SeqCst) {
         ARMED.notify_one();
+    }
+}
+
+/// Wakes an idle worker, which polls the sockets while this one is busy. That takes two thread switches, so short work should not call it.
+pub fn hand_over_sockets() {
+    // A worker keeps its newest task for itself, and wakes another worker only for the one before.
+    for _ in 0..2 {
+        Task::isolated("wake-up").spawn(async {});
     }
 }
 
@@ -67,6 +75,11 @@ mod tests {
 
     #[test]
     fn a_second_socket_is_served_while_a_worker_is_stuck() {
+        serves_beside(arm);
+        serves_beside(hand_over_sockets);
+    }
+
+    fn serves_beside(announce: fn()) {
         let runtime =
             |workers| Builder::new_multi_thread().worker_threads(workers).enable_all().build().unwrap();
         let (serving, control) = (runtime(2), runtime(1));
@@ -80,7 +93,7 @@ mod tests {
         let ((stuck, is_stuck), (served, is_served)) = (mpsc::channel(), mpsc::channel());
         let handler = serving.spawn(async move {
             slow.read_u8().await.unwrap();
-            arm();
+            announce();
             stuck.send(()).unwrap();
             is_served.recv_timeout(Duration::from_secs(30))
         });

@@ -118,6 +118,9 @@ fn start(context: Context, request: ProduceRequest, mut refusals: Refusals) -> R
 }
 
 fn start_admitted(context: Context, request: ProduceRequest, refusals: Refusals) -> Reply {
+    if validation::is_long_work(&request) {
+        network::watchdog::hand_over_sockets();
+    }
     context.scheduler().run_or_defer(Lane::Heavy, Box::pin(produce(context, request, refusals)))
 }
 

@@ -5,10 +5,14 @@
 //! steps, and a batch that outgrows one step is decompressed again.
 
 use bytes::Bytes;
+use model::batch::BatchHeader;
+use model::compression::Compression;
 use network::compute::end_turn;
 use network::memory::Kind;
 use node::clock;
 use node::context::RequestContext;
+use protocol::Records;
+use protocol::messages::produce::ProduceRequest;
 use storage::validate::{
     Allowance, InvalidBatch, RecordObserver, ValidBatch, ValidationRules, validate_observed,
 };
@@ -19,6 +23,24 @@ const FIRST_STEP_BYTES_MIN: usize = 4 << 20;
 const STEP_FACTOR: usize = 8;
 /// Memory per decompressed byte: the output, and zstd's window or the recompressed copy.
 const MEMORY_FACTOR: usize = 2;
+/// Uncompressed batches of this size take about half a millisecond to check and append.
+const LONG_WORK_BYTES: usize = 256 << 10;
+/// A compressed byte takes about this many times as long.
+const COMPRESSED_WEIGHT: usize = 8;
+
+/// Returns whether other connections would notice the time that the request's batches take.
+pub(super) fn is_long_work(request: &ProduceRequest) -> bool {
+    let weight =
+        |bytes: &Bytes| match BatchHeader::parse(bytes).and_then(|header| header.attributes.compression()) {
+            Ok(Compression::None) => 1,
+            _ => COMPRESSED_WEIGHT,
+        };
+    let partitions = request.topic_data.iter().flat_map(|topic| &topic.partition_data);
+    let batches =
+        partitions.filter_map(|it| if let Records::Bytes(bytes) = &it.records { Some(bytes) } else { None });
+    batches.clone().map(Bytes::len).sum::<usize>() >= LONG_WORK_BYTES / COMPRESSED_WEIGHT
+        && batches.map(|bytes| bytes.len() * weight(bytes)).sum::<usize>() >= LONG_WORK_BYTES
+}
 
 pub(super) async fn validate(
     context: &RequestContext,
@@ -54,4 +76,22 @@ async fn validate_in_steps(
         }
         step_bytes = step_bytes.saturating_mul(STEP_FACTOR);
     }
+}
+
+#[test]
+fn compressed_batches_are_long_work_sooner() {
+    use protocol::messages::produce::{PartitionProduceData, TopicProduceData};
+
+    let is_long = |codec: u8, partitions: usize| {
+        let mut builder = model::BatchBuilder::new();
+        builder.push(0, None, Some(&[0; 16 << 10]), &[] as &[(&str, Option<&[u8]>)]);
+        let mut batch = builder.build().to_vec();
+        // The low byte of the attributes.
+        batch[model::batch::CRC_FROM + 1] = codec;
+        let partition = PartitionProduceData { records: Records::Bytes(batch.into()), ..Default::default() };
+        let topic = TopicProduceData { partition_data: vec![partition; partitions], ..Default::default() };
+        is_long_work(&ProduceRequest { topic_data: vec![topic], ..Default::default() })
+    };
+    assert_eq!([1, 2, 16].map(|partitions| is_long(0, partitions)), [false, false, true]);
+    assert_eq!([1, 2].map(|partitions| is_long(1, partitions)), [false, true]);
 }
