@@ -1,4 +1,4 @@
-//! Warns of a distant Apache Kafka whose socket send buffer limits the copy.
+//! Warns of a distant source whose socket send buffer limits the copy.
 
 use std::time::Duration;
 
@@ -8,6 +8,8 @@ use client::{ClientError, Cluster, Topics};
 use tokio::time::Instant;
 
 const KEY: &str = "socket.send.buffer.bytes";
+/// The source that DescribeConfigs reports for a key that is not set.
+const DEFAULT_SOURCE: i8 = 5;
 /// A source that responds sooner counts as near.
 const ROUND_TRIP_MIN: Duration = Duration::from_millis(20);
 /// The fastest of this many requests gives the round trip.
@@ -26,13 +28,14 @@ pub(crate) async fn warning(source: &Cluster) -> Option<String> {
             return None;
         }
     }
-    // Ottla lists the setting, but leaves its buffers to the operating system.
-    if !matches!(mirrors::describe(source, None).await, Err(ClientError::UnsupportedVersion { .. })) {
-        return None;
-    }
+    let is_kafka =
+        matches!(mirrors::describe(source, None).await, Err(ClientError::UnsupportedVersion { .. }));
     let resources = [Resource::new(ResourceKind::Broker, &broker?.to_string())];
     let settings = configs::describe(source, &resources, false).await.pop()?.1.ok()?;
-    describe_limit(settings.iter().find(|it| &*it.name == KEY)?.value.as_deref()?, round_trip)
+    // Ottla lists Kafka's default, but does not apply it.
+    let setting =
+        settings.iter().find(|it| &*it.name == KEY && (is_kafka || it.config_source != DEFAULT_SOURCE))?;
+    describe_limit(setting.value.as_deref()?, round_trip)
 }
 
 fn describe_limit(value: &str, round_trip: Duration) -> Option<String> {

@@ -110,6 +110,12 @@ impl LiveConfigs {
     pub fn thread_count(&self, key: &DynamicKey<i32>) -> usize {
         model::clamp::limit(self.broker_number(key)).max(1)
     }
+
+    /// Like [`Self::thread_count`], but while the setting is unset, its default is raised to `derived`.
+    pub fn thread_count_or(&self, key: &DynamicKey<i32>, derived: usize) -> usize {
+        let dynamic = self.image.load().dynamic_broker_configs(BrokerId(self.config.node_id()));
+        self.thread_count(key).max(if self.config.is_set_anywhere(&dynamic, key) { 0 } else { derived })
+    }
 }
 
 impl TopicConfigs for LiveConfigs {

@@ -2,8 +2,9 @@
 
 use std::sync::Arc;
 
-use config::{Config, keys};
+use config::{Config, Key, keys};
 use network::buffer::BufferPool;
+use network::listener::SocketBuffers;
 use network::memory::MemoryBudget;
 use platform::memory::available_to_process;
 use storage::fs::MapCache;
@@ -12,13 +13,17 @@ use storage::fs::MapCache;
 const BUDGET_BYTES_PER_SCALE: usize = 512 << 20;
 /// A zstd decoder and its output, for one request and for the cleaner.
 const DECOMPRESSION_BYTES_PER_CORE: usize = 12 << 20;
+/// The kernel lets each socket's buffers grow to megabytes, which count against a container's limit. Below this budget, they have a fixed size.
+const SMALL_BUDGET_BYTES: usize = 256 << 20;
+const SMALL_SOCKET_BUFFER_BYTES: usize = 64 << 10;
 
 #[must_use]
 pub fn memory_budget(config: &Config) -> Arc<MemoryBudget> {
     MemoryBudget::new(budget_bytes(config), positive(config.get_long(keys::QUEUED_MAX_REQUEST_BYTES)))
 }
 
-fn budget_bytes(config: &Config) -> usize {
+#[must_use]
+pub fn budget_bytes(config: &Config) -> usize {
     let default = || MemoryBudget::default_limit_bytes(available_to_process());
     positive(config.get_long(keys::OTTLA_MEMORY_BUDGET_BYTES)).unwrap_or_else(default)
 }
@@ -45,8 +50,20 @@ impl BufferLimits {
         Self {
             key_map_bytes: budget / 4,
             replica_fetch_bytes: budget / 8,
-            remote_cache_bytes: (budget / 8).clamp(2 << 20, 64 << 20),
+            remote_cache_bytes: (budget / 8).max(2 << 20),
         }
+    }
+}
+
+/// Returns the buffers of the connections to a broker listener.
+#[must_use]
+pub fn socket_buffers(config: &Config) -> SocketBuffers {
+    let default = (budget_bytes(config) < SMALL_BUDGET_BYTES).then_some(SMALL_SOCKET_BUFFER_BYTES);
+    let size =
+        |key: &Key<i32>| if config.is_set(key.name()) { positive(config.get_long(key)) } else { default };
+    SocketBuffers {
+        send_bytes: size(keys::SOCKET_SEND_BUFFER_BYTES),
+        receive_bytes: size(keys::SOCKET_RECEIVE_BUFFER_BYTES),
     }
 }
 
@@ -64,6 +81,21 @@ pub fn size_caches(budget: &MemoryBudget) {
 /// Returns the factor for the default cache sizes, which suit two cores.
 fn cache_scale(cores: usize, budget_bytes: usize) -> usize {
     (cores / 2).min(budget_bytes / BUDGET_BYTES_PER_SCALE).max(1)
+}
+
+#[test]
+fn socket_buffers_are_fixed_by_their_setting_or_a_small_budget() {
+    for (budget, send, expected) in [
+        ("268435456", None, (None, None)),
+        ("268435456", Some("50000"), (Some(50_000), None)),
+        ("67108864", None, (Some(65_536), Some(65_536))),
+        ("67108864", Some("-1"), (None, Some(65_536))),
+    ] {
+        let mut pairs = vec![("ottla.memory.budget.bytes", budget)];
+        pairs.extend(send.map(|bytes| ("socket.send.buffer.bytes", bytes)));
+        let buffers = socket_buffers(&Config::from_pairs(&pairs).unwrap());
+        assert_eq!((buffers.send_bytes, buffers.receive_bytes), expected, "{pairs:?}");
+    }
 }
 
 #[test]

@@ -16,8 +16,6 @@ use network::memory::{Account, Kind, MemoryBudget, Reservation};
 use storage::log::LogSlice;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-/// The limit, unless the share of the memory budget is smaller.
-const BYTES_MAX: usize = 64 << 20;
 /// One response gets at most the free memory divided by this.
 const SHARE: usize = 8;
 
@@ -48,7 +46,7 @@ impl AsRef<[u8]> for ReservedBytes {
 
 impl ResponseMemory {
     pub fn new(budget: &Arc<MemoryBudget>) -> Self {
-        let bytes_max = budget.share_bytes(Kind::RemoteReads).min(BYTES_MAX);
+        let bytes_max = budget.share_bytes(Kind::RemoteReads);
         Self { free: Arc::new(Semaphore::new(bytes_max)), bytes_max, account: Account::new(budget) }
     }
 

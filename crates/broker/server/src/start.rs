@@ -116,7 +116,7 @@ fn run_process(config: Config, mode: Mode<'_>) -> Result<(), StartError> {
 fn run_node(config: Config, mode: Mode<'_>) -> Result<(), StartError> {
     // Every thread that the node starts from here on inherits the supervisor.
     Arc::new(Supervisor::default()).adopt_thread();
-    let runtimes = Runtimes::new()?;
+    let runtimes = Runtimes::new(&config)?;
     let served = runtimes.serving.block_on(serve(config, runtimes.control.handle(), mode));
     runtimes.shut_down(CLOSE_TIMEOUT);
     served

@@ -112,11 +112,12 @@ pub struct Tiering {
     remote_sizes: Mutex<RemoteSizes>,
     /// Replicas whose logs are being restarted after the segments in remote storage.
     beginning: Mutex<HashSet<Key>>,
-    /// Clock for retention, which delays the effect of a forward jump of the system clock.
     /// `remote.log.manager.copier.thread.pool.size`
     copying: ConcurrencyLimit,
     /// `remote.log.reader.threads`
     reading: ConcurrencyLimit,
+    /// The downloads for which the memory budget has room.
+    reads_max: usize,
     copy_quota: Arc<Throttle>,
     fetch_quota: Throttle,
     interval: Duration,
@@ -209,6 +210,7 @@ impl Tiering {
             beginning: Mutex::default(),
             copying: ConcurrencyLimit::default(),
             reading: ConcurrencyLimit::default(),
+            reads_max: options.reads_max(),
             copy_quota,
             fetch_quota: Throttle::default(),
             interval: interval.max(Duration::from_millis(1)),
@@ -263,7 +265,7 @@ impl Tiering {
     fn update_limits(&self) {
         let Some(node) = self.node.upgrade() else { return };
         self.copying.set(node.live.thread_count(keys::REMOTE_LOG_MANAGER_COPIER_THREAD_POOL_SIZE));
-        self.reading.set(node.live.thread_count(keys::REMOTE_LOG_READER_THREADS));
+        self.reading.set(node.live.thread_count_or(keys::REMOTE_LOG_READER_THREADS, self.reads_max));
         let rate = |key| node.live.broker_number(key);
         self.copy_quota.set_limit(rate(keys::REMOTE_LOG_MANAGER_COPY_MAX_BYTES_PER_SECOND));
         self.fetch_quota.set_limit(rate(keys::REMOTE_LOG_MANAGER_FETCH_MAX_BYTES_PER_SECOND));

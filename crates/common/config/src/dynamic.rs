@@ -17,6 +17,13 @@ impl Config {
         }
     }
 
+    /// Returns whether the key is set at all, statically or dynamically.
+    #[must_use]
+    pub fn is_set_anywhere(&self, dynamic: &DynamicBrokerConfigs, key: &DynamicKey<impl Integer>) -> bool {
+        let key = declared(key);
+        self.is_set(key.name) || layers(dynamic, key).next().is_some()
+    }
+
     /// Returns a copy that includes this broker's dynamic listener settings, with or without a listener's prefix.
     #[must_use]
     pub fn with_listeners_of(&self, dynamic: &DynamicBrokerConfigs) -> Self {

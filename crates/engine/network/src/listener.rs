@@ -4,7 +4,7 @@ use std::io;
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr, TcpListener as StdListener};
 use std::time::Duration;
 
-use socket2::{Domain, Protocol, Socket, Type};
+use socket2::{Domain, Protocol, SockRef, Socket, Type};
 use tokio::net::{TcpListener, TcpStream, lookup_host};
 use tracing::{debug, warn};
 
@@ -12,6 +12,25 @@ use super::limits::{ConnectionSlot, Gate};
 
 /// Pause after a failed accept (out of descriptors), so that the loop does not spin.
 const ACCEPT_BACKOFF: Duration = Duration::from_millis(100);
+
+/// The kernel's buffers of a connection. It sizes those that are `None` by itself.
+#[derive(Clone, Copy, Debug)]
+pub struct SocketBuffers {
+    pub send_bytes: Option<usize>,
+    pub receive_bytes: Option<usize>,
+}
+
+impl SocketBuffers {
+    /// Applies to the connections that `listener` receives from now on.
+    ///
+    /// # Errors
+    /// The operating system refuses a size.
+    pub fn apply_to(self, listener: &StdListener) -> io::Result<()> {
+        let socket = SockRef::from(listener);
+        self.send_bytes.map_or(Ok(()), |bytes| socket.set_send_buffer_size(bytes))?;
+        self.receive_bytes.map_or(Ok(()), |bytes| socket.set_recv_buffer_size(bytes))
+    }
+}
 
 /// Binds `address` and starts queueing connections for [`accept_loop`]. Returns OS errors unchanged, most
 /// often `AddrInUse`.
@@ -91,4 +110,15 @@ pub async fn accept_loop(
         }
         serve(stream, peer, slot);
     }
+}
+
+#[test]
+fn a_connection_gets_the_buffers_of_its_listener() {
+    let listener = StdListener::bind("127.0.0.1:0").unwrap();
+    SocketBuffers { send_bytes: Some(20_000), receive_bytes: Some(30_000) }.apply_to(&listener).unwrap();
+    let _client = std::net::TcpStream::connect(listener.local_addr().unwrap()).unwrap();
+    let socket = Socket::from(listener.accept().unwrap().0);
+    // Linux doubles the sizes.
+    assert!((20_000..=40_000).contains(&socket.send_buffer_size().unwrap()));
+    assert!((30_000..=60_000).contains(&socket.recv_buffer_size().unwrap()));
 }

@@ -27,6 +27,7 @@ use share::Share;
 
 /// Bounds of the default budget, which is a quarter of the memory available to the process. The rest is left to the page cache.
 const DEFAULT_BYTES_MIN: usize = 32 << 20;
+/// A large machine gets a sixteenth of its memory instead, if that is more.
 const DEFAULT_BYTES_MAX: usize = 4 << 30;
 
 /// The purpose of a share of the budget.
@@ -109,7 +110,7 @@ impl MemoryBudget {
     /// Returns the default limit for a process that may use `available_bytes`.
     #[must_use]
     pub fn default_limit_bytes(available_bytes: usize) -> usize {
-        (available_bytes / 4).clamp(DEFAULT_BYTES_MIN, DEFAULT_BYTES_MAX)
+        (available_bytes / 4).clamp(DEFAULT_BYTES_MIN, DEFAULT_BYTES_MAX).max(available_bytes / 16)
     }
 
     #[must_use]

@@ -47,9 +47,9 @@ struct Inner {
     /// The store ID last read from the marker.
     id: Mutex<Option<Uuid>>,
     copy_pace: Option<Pace>,
-    /// One permit for each upload part in memory.
+    /// One permit for each upload part in memory. They take no more than the data cache, except for the first.
     parts: Arc<Semaphore>,
-    /// One permit for each chunk being read.
+    /// One permit for each chunk being read; see [`StoreOptions::reads_max`].
     reads: Arc<Semaphore>,
     /// Chunks of segments, by segment and number.
     chunks: Arc<LoadingCache<(Uuid, u32), Bytes>>,
@@ -60,10 +60,6 @@ struct Inner {
     spanning_aborts: Arc<LoadingCache<PieceKey, Arc<[AbortedTxn]>>>,
 }
 
-/// Number of upload parts in memory. They take no more than the data cache, except for the first.
-const PARTS_MAX: usize = 8;
-/// Number of concurrent chunk reads. They take a quarter as much as the data cache, except for the first two.
-const READS_MAX: usize = 16;
 /// Size of the `spanning_aborts` cache, enough for roughly ten thousand segments.
 const SPANNING_ABORTS_BYTES_MAX: usize = 4 << 20;
 
@@ -178,6 +174,12 @@ impl StoreOptions {
             copy_pace: None,
         }
     }
+
+    /// Returns the number of concurrent downloads. They take a quarter as much as the data cache, except for the first two.
+    #[must_use]
+    pub fn reads_max(&self) -> usize {
+        (self.data_cache_bytes / segment_reader::CHUNK_BYTES as usize / 4).max(2)
+    }
 }
 
 impl fmt::Debug for StoreOptions {
@@ -228,14 +230,13 @@ impl RemoteStore {
     }
 
     fn with_objects(objects: Objects, options: &StoreOptions) -> Self {
-        let cache_mib = options.data_cache_bytes >> 20;
         let inner = Inner {
             objects,
             cluster_id: options.cluster_id.clone(),
             id: Mutex::default(),
             copy_pace: options.copy_pace.clone(),
-            parts: Arc::new(Semaphore::new((cache_mib / 8).clamp(1, PARTS_MAX))),
-            reads: Arc::new(Semaphore::new((cache_mib / 4).clamp(2, READS_MAX))),
+            parts: Arc::new(Semaphore::new((options.data_cache_bytes / copy::PART_BYTES as usize).max(1))),
+            reads: Arc::new(Semaphore::new(options.reads_max())),
             chunks: LoadingCache::new(options.data_cache_bytes),
             indexes: LoadingCache::new(options.index_cache_bytes / 4 * 3),
             index_parts: LoadingCache::new(options.index_cache_bytes / 4),

@@ -19,7 +19,7 @@ use supervisor::Supervisor;
 use super::StartError;
 use super::components::NodeComponents;
 use super::listening::BoundSocket;
-use super::runtimes::cores;
+use super::runtimes::usable_cores;
 use crate::broker::Broker;
 use crate::dispatch::InProcess;
 use crate::services::Services;
@@ -50,6 +50,7 @@ pub(super) async fn join(
         registration,
         registered_epoch: broker_epoch.map_or(-1, |epoch| epoch.0).into(),
         settings: Settings::of(&config),
+        compute: ComputePool::new(usable_cores(&config)),
         config,
         authorization: components.authorization,
         end_offsets: EndOffsets::new(&live, &replicas),
@@ -64,7 +65,6 @@ pub(super) async fn join(
         controller_channel: channel,
         response_memory: ResponseMemory::new(components.connections.budget()),
         connections: components.connections,
-        compute: ComputePool::new(cores()),
         metrics: components.metrics,
         duties: Duties::default(),
         failures: Arc::default(),

@@ -63,6 +63,9 @@ pub(super) async fn bind_all(config: &Config) -> Result<Vec<BoundSocket>, StartE
         let socket = open(&listener.host, listener.port, backlog).await.map_err(failed)?;
         let address = socket.local_addr().map_err(failed)?;
         let is_controllers = config.is_controller_listener(&listener.name);
+        if !is_controllers {
+            node::memory::socket_buffers(config).apply_to(&socket).map_err(failed)?;
+        }
         // The quorum settings may give the host by which other controllers know this one.
         let named = if is_controllers { own_host(config) } else { None };
         if is_wildcard(&advertised_listener.host) && named.is_none() && own.is_empty() {

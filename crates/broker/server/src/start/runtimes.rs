@@ -9,6 +9,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use config::{Config, keys};
 use network::{relay, watchdog};
 use storage::fs::serving;
 use supervisor::{Supervisor, Task};
@@ -16,6 +17,8 @@ use tokio::runtime::{Builder, Runtime};
 
 /// With a second worker, the watchdog can keep connections served on a single core too.
 const SERVING_WORKERS_MIN: usize = 2;
+/// A small pod on a large machine gets one worker for each such part of its memory budget: each has a stack and its own heap.
+const BUDGET_BYTES_PER_WORKER: usize = 32 << 20;
 
 pub(super) struct Runtimes {
     pub(super) serving: Runtime,
@@ -23,14 +26,16 @@ pub(super) struct Runtimes {
 }
 
 impl Runtimes {
-    pub(super) fn new() -> io::Result<Self> {
-        let mut serving = builder();
-        if cores() < SERVING_WORKERS_MIN {
-            serving.worker_threads(SERVING_WORKERS_MIN);
+    pub(super) fn new(config: &Config) -> io::Result<Self> {
+        let workers = usable_cores(config).max(SERVING_WORKERS_MIN);
+        let mut serving = builder(workers);
+        // Otherwise tokio's default applies, which is the same unless `TOKIO_WORKER_THREADS` is set.
+        if workers != cores() {
+            serving.worker_threads(workers);
         }
         let serving = relay::enable(&mut serving).build()?;
         // Multi-threaded, because `block_in_place` needs that.
-        let control = builder().worker_threads(1).thread_name("control").build()?;
+        let control = builder(workers).worker_threads(1).thread_name("control").build()?;
         Task::critical("watchdog").spawn_on(control.handle(), watchdog::watch(serving.handle().clone()));
         Ok(Self { serving, control })
     }
@@ -43,17 +48,28 @@ impl Runtimes {
     }
 }
 
+/// Returns the number of CPU cores that the node keeps busy with requests.
+pub(super) fn usable_cores(config: &Config) -> usize {
+    let wanted = config.get_optional_long(keys::OTTLA_WORKER_THREADS).map(model::clamp::limit);
+    wanted.unwrap_or_else(|| default_cores(cores(), node::memory::budget_bytes(config)))
+}
+
+fn default_cores(cores: usize, budget_bytes: usize) -> usize {
+    cores.min((budget_bytes / BUDGET_BYTES_PER_WORKER).max(SERVING_WORKERS_MIN))
+}
+
 /// Returns the number of CPU cores that the process may use.
-pub(super) fn cores() -> usize {
+fn cores() -> usize {
     std::thread::available_parallelism().map_or(1, NonZero::get)
 }
 
-fn builder() -> Builder {
+fn builder(workers: usize) -> Builder {
     let mut builder = Builder::new_multi_thread();
     let supervisor = Supervisor::current();
     builder.enable_all().on_thread_start(move || {
         supervisor.adopt_thread();
         serving::begin(hand_over);
+        serving::set_workers(workers);
         serving::share_tasks_with(vacate_lifo_slot);
     });
     builder
@@ -90,8 +106,18 @@ mod tests {
     use super::*;
 
     #[test]
+    fn workers_follow_the_cores_the_budget_and_the_setting() {
+        let budgets = [16 << 20, 128 << 20, 4 << 30];
+        assert_eq!(budgets.map(|budget_bytes| default_cores(64, budget_bytes)), [2, 4, 64]);
+        assert_eq!(budgets.map(|budget_bytes| default_cores(1, budget_bytes)), [1; 3]);
+        let wanted = cores() + 3;
+        let config = Config::from_pairs(&[("ottla.worker.threads", &wanted.to_string())]).unwrap();
+        assert_eq!(Runtimes::new(&config).unwrap().serving.metrics().num_workers(), wanted);
+    }
+
+    #[test]
     fn the_task_woken_last_runs_while_its_worker_is_trapped() {
-        let runtime = builder().worker_threads(2).build().unwrap();
+        let runtime = builder(2).worker_threads(2).build().unwrap();
         let (report, reported) = mpsc::channel();
         Task::isolated("trapped").spawn_on(runtime.handle(), async move {
             let (ran, has_run) = mpsc::channel();

@@ -42,9 +42,10 @@ impl<'scope> Running<'scope> {
         let stop = embedding.stop.clone().drop_guard();
         let thread = scope.spawn(move || {
             Arc::new(Supervisor::default()).adopt_thread();
-            let runtimes = Runtimes::new().unwrap();
+            let config = config.unwrap();
+            let runtimes = Runtimes::new(&config).unwrap();
             started.send((runtimes.serving.handle().clone(), runtimes.control.handle().clone())).unwrap();
-            let serving = serve(config.unwrap(), runtimes.control.handle(), Mode::Embedded(&embedding));
+            let serving = serve(config, runtimes.control.handle(), Mode::Embedded(&embedding));
             let served = runtimes.serving.block_on(serving);
             runtimes.shut_down(CLOSE_TIMEOUT);
             served

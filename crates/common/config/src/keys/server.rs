@@ -14,7 +14,7 @@ config_keys! {
     /// the same name.
     MAX_DECOMPRESSED_MESSAGE_BYTES = "max.decompressed.message.bytes",
         int().default("2147483639").between(1, 2147483639).cluster_wide().medium();
-    /// Request handler threads in Apache Kafka. Ottla runs one worker per CPU core.
+    /// Request handler threads in Apache Kafka; see ottla.worker.threads.
     NUM_IO_THREADS = "num.io.threads", int().default("8").at_least(1).cluster_wide().high().no_effect();
     /// Number of replicas moved between log directories in parallel. Unset: the number of log directories.
     NUM_REPLICA_ALTER_LOG_DIRS_THREADS = "num.replica.alter.log.dirs.threads", int().high();

@@ -15,10 +15,11 @@ config_keys! {
     LISTENER_SECURITY_PROTOCOL_MAP = "listener.security.protocol.map",
         string().default("SASL_SSL:SASL_SSL,PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_PLAINTEXT:SASL_PLAINTEXT")
             .per_broker().static_only().low();
-    /// Socket send buffer size (SO_SNDBUF); -1 uses the operating system's default.
-    SOCKET_SEND_BUFFER_BYTES = "socket.send.buffer.bytes", int().default("102400").high().no_effect();
-    /// Socket receive buffer size (SO_RCVBUF); -1 uses the operating system's default.
-    SOCKET_RECEIVE_BUFFER_BYTES = "socket.receive.buffer.bytes", int().default("102400").high().no_effect();
+    /// Send buffer of each connection to a broker listener (SO_SNDBUF). With -1, the operating system sizes it.
+    /// It does so too while this is unset, unless the memory budget is below 256 MiB: the buffer then has 64 KiB.
+    SOCKET_SEND_BUFFER_BYTES = "socket.send.buffer.bytes", int().default("102400").high();
+    /// Receive buffer (SO_RCVBUF), otherwise like socket.send.buffer.bytes.
+    SOCKET_RECEIVE_BUFFER_BYTES = "socket.receive.buffer.bytes", int().default("102400").high();
     /// Maximum request size. A connection that announces a larger request is closed.
     SOCKET_REQUEST_MAX_BYTES = "socket.request.max.bytes", int().default("104857600").at_least(1).high();
     /// Maximum number of connections waiting to be accepted on a listener.
@@ -45,9 +46,12 @@ config_keys! {
     /// the requests' share of ottla.memory.budget.bytes; -1 leaves that share as it is.
     QUEUED_MAX_REQUEST_BYTES = "queued.max.request.bytes", long().default("-1").medium();
     /// Memory for requests, responses, fetch sessions and decompression, in bytes; at least 16 MiB. When it is used up,
-    /// large requests wait. -1 selects a quarter of the container's or machine's memory, between 32 MiB and 4 GiB.
+    /// large requests wait. -1 selects a quarter of the container's or machine's memory: at least 32 MiB, and
+    /// at most 4 GiB or a sixteenth of that memory, whichever is more.
     OTTLA_MEMORY_BUDGET_BYTES = "ottla.memory.budget.bytes", long().default("-1").at_least(-1).medium();
-    /// Network threads in Apache Kafka. Ottla runs one worker per CPU core.
+    /// Threads that serve connections. Unset: one per CPU core, but at most one per 32 MiB of the memory budget.
+    OTTLA_WORKER_THREADS = "ottla.worker.threads", int().between(2, 256).low();
+    /// Network threads in Apache Kafka; see ottla.worker.threads.
     NUM_NETWORK_THREADS = "num.network.threads",
         int().default("3").at_least(1).cluster_wide().high().no_effect();
 }

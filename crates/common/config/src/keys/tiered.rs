@@ -62,7 +62,7 @@ config_keys! {
     /// How often to check for segments to copy or expire.
     REMOTE_LOG_MANAGER_TASK_INTERVAL_MS = "remote.log.manager.task.interval.ms",
         long().default("30000").at_least(1).low();
-    /// Number of remote reads that run in parallel.
+    /// Number of remote reads that run in parallel. Unless it is set, one per 32 MiB of the memory budget, if that is more.
     REMOTE_LOG_READER_THREADS = "remote.log.reader.threads",
         int().default("10").at_least(1).cluster_wide().medium();
     /// Maximum number of queued remote reads.

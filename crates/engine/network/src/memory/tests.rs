@@ -23,8 +23,8 @@ fn the_shares_add_up_to_the_limit() {
     assert_eq!(Kind::ALL.map(|kind| budget.share_bytes(kind)).iter().sum::<usize>(), 1600);
     assert_eq!(MemoryBudget::new(1600, Some(9999)).share_bytes(Kind::Requests), 400);
     assert_eq!(
-        [1 << 20, 512 << 20, 1 << 40].map(MemoryBudget::default_limit_bytes),
-        [32 << 20, 128 << 20, 4 << 30]
+        [1 << 20, 512 << 20, 32 << 30, 256 << 30].map(MemoryBudget::default_limit_bytes),
+        [32 << 20, 128 << 20, 4 << 30, 16 << 30]
     );
 }
 

@@ -24,7 +24,7 @@ use crate::uploads::Uploads;
 use crate::walk::SegmentWalk;
 
 /// Size of an upload part; stores require at least 5 MiB. A smaller segment is sent in one request.
-const PART_BYTES: u64 = 8 << 20;
+pub(super) const PART_BYTES: u64 = 8 << 20;
 /// Maximum number of parts of one segment in flight.
 const PARTS_AT_ONCE: usize = 3;
 /// Bytes of a part written per system call. Some kernels do not preempt within a call, so writing a part in

@@ -19,7 +19,7 @@ use crate::remote_log::Piece;
 use crate::segment::RemoteSegment;
 use crate::topic_id_partition::TopicIdPartition;
 
-const CHUNK_BYTES: u64 = 1 << 20;
+pub(super) const CHUNK_BYTES: u64 = 1 << 20;
 /// Most chunks read ahead for a sequential reader. A new reader gets `INITIAL_READ_AHEAD_CHUNKS`.
 const READ_AHEAD_CHUNKS_MAX: usize = 8;
 const INITIAL_READ_AHEAD_CHUNKS: usize = 1;

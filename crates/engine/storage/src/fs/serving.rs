@@ -11,7 +11,6 @@
 
 use std::cell::Cell;
 use std::io;
-use std::num::NonZero;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
@@ -31,6 +30,7 @@ thread_local! {
     /// Set on serving threads only.
     static HAND_OVER: Cell<Option<HandOver>> = const { Cell::new(None) };
     static SHARE_TASKS: Cell<fn()> = const { Cell::new(|| {}) };
+    static WORKERS: Cell<usize> = const { Cell::new(2) };
     static ATTEMPT: Cell<Attempt> = const { Cell::new(Attempt::None) };
 }
 
@@ -51,6 +51,11 @@ pub fn begin(hand_over: HandOver) {
 /// Sets how this thread lets other threads run all the tasks that are queued for it, before a write that may trap it.
 pub fn share_tasks_with(share: fn()) {
     SHARE_TASKS.set(share);
+}
+
+/// Sets how many threads serve connections together with this one, which is included.
+pub fn set_workers(count: usize) {
+    WORKERS.set(count);
 }
 
 /// Returns whether this thread serves connections and so must not block.
@@ -158,17 +163,9 @@ pub fn lock_within<T>(mutex: &Mutex<T>, wait: Duration) -> Option<MutexGuard<'_,
 
 /// Keeps one serving thread out of writes. Even a write to the page cache waits if its disk hangs, and no other thread can take
 /// over from one that is already waiting.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct InlineWrites {
     running: AtomicUsize,
-    max: usize,
-}
-
-impl Default for InlineWrites {
-    fn default() -> Self {
-        let serving_threads = std::thread::available_parallelism().map_or(1, NonZero::get).max(2);
-        Self { running: AtomicUsize::new(0), max: serving_threads - 1 }
-    }
 }
 
 impl InlineWrites {
@@ -176,7 +173,7 @@ impl InlineWrites {
         if !is_serving() {
             return write();
         }
-        let take_slot = |running| (running < self.max).then_some(running + 1);
+        let take_slot = |running| (running + 1 < WORKERS.get()).then_some(running + 1);
         if self.running.try_update(Ordering::Relaxed, Ordering::Relaxed, take_slot).is_err() {
             return run_blocking(write);
         }
