@@ -181,6 +181,22 @@ impl GroupConsumer {
     /// timeout. The consumer remains usable, and retries the partition.
     pub async fn next(&mut self) -> Result<Vec<Record>, ClientError> {
         self.mark_done();
+        self.next_without_marking().await
+    }
+
+    /// Returns whether the next read will commit what is marked as processed, and give up the assigned partitions.
+    #[must_use]
+    pub fn is_about_to_rejoin(&self) -> bool {
+        let is_rebalancing =
+            |joined: &Joined| matches!(joined.heartbeat.standing(), MemberStatus::Rebalancing);
+        self.must_rejoin || self.joined.as_ref().is_some_and(is_rebalancing)
+    }
+
+    /// Like [`Self::next`], but earlier records stay uncommitted until [`Self::mark_done`]. A rebalance returns them again.
+    ///
+    /// # Errors
+    /// See [`Self::next`].
+    pub async fn next_without_marking(&mut self) -> Result<Vec<Record>, ClientError> {
         self.check_partitions()?;
         if let Some(joined) = &mut self.joined {
             // Rejoining would move the end of a bounded read.

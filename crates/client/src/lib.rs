@@ -25,6 +25,7 @@ mod login;
 mod metadata;
 pub mod oidc;
 mod options;
+pub mod partitioning;
 pub mod producer;
 mod properties;
 mod reader;

@@ -74,8 +74,7 @@ impl Default for ProducerOptions {
 #[derive(Clone, Debug, Default)]
 pub struct NewRecord {
     pub topic: Arc<str>,
-    /// With `None`, the partition is derived from the key as in Java's producer, or is arbitrary if there is
-    /// no key.
+    /// With `None`, the partition is derived from the key, or is arbitrary if there is no key.
     pub partition: Option<i32>,
     pub key: Option<Bytes>,
     /// `None` is a tombstone.
@@ -148,6 +147,11 @@ impl Producer {
     pub fn round_robin(self) -> Self {
         self.shared.queues.lock().partitioner.is_round_robin = true;
         self
+    }
+
+    /// Selects the partitioner for the keys of later records. The default is Java's.
+    pub fn set_partitioner(&self, partitioner: crate::partitioning::Partitioner) {
+        self.shared.queues.lock().partitioner.of_keys = partitioner;
     }
 
     /// Makes the first failed batch [stop](Self::stop) the producer, so that no partition receives records after a gap.

@@ -7,7 +7,7 @@ pub use model::murmur2;
 use model::{BATCH_HEADER_LEN, clamp};
 
 use super::NewRecord;
-use crate::Partition;
+use crate::{Partition, partitioning};
 
 /// Slow input would take hours to fill a large batch. It moves on after Java's default `batch.size`, if that took a second.
 const SLOW_BYTES: usize = 16 << 10;
@@ -16,6 +16,7 @@ const SLOW_MS: i64 = 1_000;
 #[derive(Debug, Default)]
 pub(super) struct Partitioner {
     pub(super) is_round_robin: bool,
+    pub(super) of_keys: partitioning::Partitioner,
     turns: BTreeMap<Arc<str>, Turn>,
 }
 
@@ -41,7 +42,9 @@ impl Partitioner {
         let count = partitions.len().max(1);
         match (record.partition, &record.key) {
             (Some(partition), _) => return partition,
-            (None, Some(key)) if !self.is_round_robin => return partition_of(key, clamp::count_i32(count)),
+            (None, Some(key)) if !self.is_round_robin => {
+                return self.of_keys.partition(key, clamp::count_i32(count));
+            }
             _ => {}
         }
         let start_at = |first: usize| {
@@ -73,7 +76,7 @@ impl Partitioner {
 /// Returns the partition for `key` in a topic with `count` partitions.
 #[must_use]
 pub fn partition_of(key: &[u8], count: i32) -> i32 {
-    (murmur2(key) & i32::MAX) % count.max(1)
+    partitioning::Partitioner::Murmur2.partition(key, count)
 }
 
 #[test]
