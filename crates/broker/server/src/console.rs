@@ -275,6 +275,10 @@ mod tests {
             0
         }
 
+        fn is_subject_to_acls(&self, _: &security::Principal) -> bool {
+            false
+        }
+
         fn acl_version(&self, _: &security::Principal) -> u64 {
             0
         }

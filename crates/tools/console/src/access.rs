@@ -13,6 +13,9 @@ pub trait AccessControl: fmt::Debug + Send + Sync {
     /// Returns a number that changes when the user's credential is changed or deleted.
     fn credential_version(&self, user: &str, mechanism: Mechanism) -> u64;
 
+    /// Returns whether ACLs are enabled, and the principal is not a super user.
+    fn is_subject_to_acls(&self, principal: &Principal) -> bool;
+
     /// Returns a number that changes with the ACLs that affect the principal.
     fn acl_version(&self, principal: &Principal) -> u64;
 

@@ -44,11 +44,18 @@ impl Page {
 pub(crate) struct Failure {
     pub(crate) status: StatusCode,
     text: String,
+    /// Whether a change may have taken effect despite the failure.
+    may_be_applied: bool,
 }
 
 impl Failure {
     pub(crate) fn new(status: StatusCode, text: impl Into<String>) -> Self {
-        Self { status, text: text.into() }
+        Self { status, text: text.into(), may_be_applied: false }
+    }
+
+    /// Marks a failure after which it is unknown whether a change has taken effect.
+    pub(crate) fn with_unknown_outcome(self) -> Self {
+        Self { may_be_applied: true, ..self }
     }
 
     /// Returns a 400 Bad Request.
@@ -62,7 +69,7 @@ impl Failure {
     }
 
     pub(crate) fn into_response(self) -> Response {
-        respond(self.status, &json!({ "error": self.text }))
+        respond(self.status, &json!({ "error": self.text, "may_be_applied": self.may_be_applied }))
     }
 
     /// Converts a client error, with `what` as the subject if it is an error code from a broker.
@@ -108,7 +115,8 @@ impl From<ClientError> for Failure {
             ClientError::TimedOut { .. } => StatusCode::GATEWAY_TIMEOUT,
             _ => StatusCode::BAD_GATEWAY,
         };
-        Self::new(status, error.to_string())
+        let may_be_applied = matches!(error, ClientError::Disconnected { .. } | ClientError::TimedOut { .. });
+        Self { status, text: error.to_string(), may_be_applied }
     }
 }
 
@@ -118,7 +126,8 @@ impl From<RegistryError> for Failure {
             RegistryError::Broker(error) => error.into(),
             RegistryError::Absent(reason) => Self::new(StatusCode::CONFLICT, reason),
             RegistryError::Refused { status, message, .. } => {
-                Self::new(StatusCode::from_u16(status).unwrap_or(StatusCode::BAD_GATEWAY), message)
+                let status = StatusCode::from_u16(status).unwrap_or(StatusCode::BAD_GATEWAY);
+                Self { status, text: message, may_be_applied: status.is_server_error() }
             }
             other => Self::bad(other.to_string()),
         }
@@ -141,8 +150,18 @@ pub(crate) fn refused(code: i16, text: Option<&str>, what: &str) -> Result<(), F
 }
 
 fn failed(code: ErrorCode, text: Option<&str>, what: &str) -> Failure {
-    let text = text.filter(|text| !text.is_empty()).map_or_else(|| describe_error(code), ToOwned::to_owned);
-    Failure::new(status(code), format!("{what}: {text}"))
+    // Kafka's default messages for denials, such as "Topic authorization failed.", add nothing to the code.
+    let is_telling =
+        |text: &&str| !text.is_empty() && !text.to_lowercase().ends_with("authorization failed.");
+    let text = text.filter(is_telling).map_or_else(|| describe_error(code), ToOwned::to_owned);
+    let may_be_applied = matches!(
+        code,
+        ErrorCode::RequestTimedOut
+            | ErrorCode::NotEnoughReplicasAfterAppend
+            | ErrorCode::NetworkException
+            | ErrorCode::UnknownServerError
+    );
+    Failure { status: status(code), text: format!("{what}: {text}"), may_be_applied }
 }
 
 /// Explains an error code to the user, falling back to the code's name.
@@ -160,6 +179,13 @@ pub(crate) fn describe_error(code: ErrorCode) -> String {
         ErrorCode::TransactionalIdAuthorizationFailed => {
             "you are not authorized to access this transactional id"
         }
+        ErrorCode::NotLeaderOrFollower => "the partition's leader has changed",
+        ErrorCode::NotEnoughReplicas => "the partition has fewer replicas in sync than min.insync.replicas",
+        ErrorCode::NotEnoughReplicasAfterAppend => "too few replicas have confirmed the write",
+        ErrorCode::RequestTimedOut => "the request timed out",
+        ErrorCode::MessageTooLarge => "the record is larger than the topic's max.message.bytes",
+        ErrorCode::InvalidRecord => "the topic does not accept this record",
+        ErrorCode::OffsetOutOfRange => "the records have been deleted",
         ErrorCode::KafkaStorageError => "its log directory is offline",
         _ => return code.name().to_owned(),
     };

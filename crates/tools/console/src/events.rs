@@ -5,15 +5,15 @@ use std::time::Duration;
 use axum::body::Body;
 use axum::http::{HeaderName, HeaderValue, header};
 use axum::response::Response;
-use serde_json::Value;
+use serde::Serialize;
 
 /// A comment, sent when there is no event, so that each side notices when the other is gone.
 pub(crate) const KEEP_ALIVE: &str = ": still here\n\n";
 pub(crate) const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(10);
 
-pub(crate) fn event(data: &Value) -> String {
+pub(crate) fn event(data: &impl Serialize) -> String {
     // Compact JSON contains no line feed, which would end the event.
-    format!("data: {data}\n\n")
+    format!("data: {}\n\n", serde_json::to_string(data).unwrap_or_default())
 }
 
 pub(crate) fn respond(events: Body) -> Response {

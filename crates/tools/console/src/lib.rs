@@ -42,6 +42,7 @@ mod parameters;
 mod password;
 mod reading;
 mod recorded;
+mod request_ids;
 mod routes;
 mod sessions;
 mod sign_on;

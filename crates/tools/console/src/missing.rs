@@ -38,7 +38,10 @@ impl Missing {
         if self.gaps.len() == GAPS_MAX {
             self.more += 1;
         } else {
-            self.gaps.push((what, why.to_string()));
+            // A failure names its subject too.
+            let why = why.to_string();
+            let why = why.strip_prefix(&format!("{what}: ")).unwrap_or(&why).to_owned();
+            self.gaps.push((what, why));
         }
     }
 
@@ -55,9 +58,13 @@ impl Missing {
     }
 
     pub(crate) fn to_json(&self) -> Value {
+        self.entries().collect()
+    }
+
+    pub(crate) fn entries(&self) -> impl Iterator<Item = Value> {
         let gap = |(what, why): &(String, String)| json!({ "what": what, "why": why });
         let more = (self.more > 0).then(|| json!({ "what": format!("{} more", self.more), "why": "" }));
-        self.gaps.iter().map(gap).chain(more).collect()
+        self.gaps.iter().map(gap).chain(more)
     }
 }
 
@@ -73,7 +80,7 @@ mod tests {
     fn missing_data_is_deduplicated_and_capped() {
         let mut missing = Missing::default();
         for _ in 0..2 {
-            missing.add("broker 2", "gone");
+            missing.add("broker 2", "broker 2: gone");
         }
         assert_eq!(missing.to_json(), json!([{ "what": "broker 2", "why": "gone" }]));
         for partition in 0..30 {

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, HashMap};
 
 use client::admin::offsets;
 use model::{BrokerId, ErrorCode};
+use protocol::messages::list_offsets::ListOffsetsRequest;
 
 use crate::answer::describe_error;
 use crate::ask::each;
@@ -19,12 +20,39 @@ pub(crate) const LATEST: i64 = -1;
 /// The special timestamp for the log start offset.
 pub(crate) const EARLIEST: i64 = -2;
 
+const READ_UNCOMMITTED: i8 = 0;
+pub(crate) const READ_COMMITTED: i8 = 1;
+
 /// Returns each partition's first offset at or after `time`, or −1 if there is none.
 pub(crate) async fn find(
     user: &User,
     topology: &Topology,
     partition_keys: impl IntoIterator<Item = PartitionKey>,
     time: i64,
+    missing: &mut Missing,
+) -> HashMap<PartitionKey, i64> {
+    list(user, topology, partition_keys, time, READ_UNCOMMITTED, missing).await
+}
+
+/// Returns the last stable offsets of some of a topic's partitions. The pages read records only up to these.
+pub(crate) async fn stable_ends(
+    user: &User,
+    topology: &Topology,
+    topic: &str,
+    partitions: Vec<i32>,
+    missing: &mut Missing,
+) -> BTreeMap<i32, i64> {
+    let partition_keys: Vec<_> = partitions.into_iter().map(|index| (topic.to_owned(), index)).collect();
+    let ends = list(user, topology, partition_keys, LATEST, READ_COMMITTED, missing).await;
+    ends.into_iter().map(|((_, index), end)| (index, end)).collect()
+}
+
+async fn list(
+    user: &User,
+    topology: &Topology,
+    partition_keys: impl IntoIterator<Item = PartitionKey>,
+    time: i64,
+    isolation_level: i8,
     missing: &mut Missing,
 ) -> HashMap<PartitionKey, i64> {
     let mut wanted: BTreeMap<BrokerId, Vec<PartitionKey>> = BTreeMap::new();
@@ -39,8 +67,9 @@ pub(crate) async fn find(
             None => {}
         }
     }
-    let request = |partition_keys: &[PartitionKey]| {
-        offsets::request(partition_keys.iter().map(|(topic, index)| (&**topic, *index, time)))
+    let request = |partition_keys: &[PartitionKey]| ListOffsetsRequest {
+        isolation_level,
+        ..offsets::request(partition_keys.iter().map(|(topic, index)| (&**topic, *index, time)))
     };
     let requests = wanted.iter().map(|(leader, partition_keys)| (*leader, request(partition_keys))).collect();
     let mut found = HashMap::new();

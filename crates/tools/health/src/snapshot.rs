@@ -41,7 +41,7 @@ pub struct Snapshot {
     /// Replicas that a reassignment is adding, by topic and partition.
     pub(crate) adding: AddedReplicas,
     /// Nodes in maintenance, being decommissioned, or otherwise out of normal service.
-    pub(crate) modes: Vec<NodeProgress>,
+    pub modes: Vec<NodeProgress>,
     /// When the snapshot was taken, in Unix milliseconds.
     pub(crate) time_ms: i64,
 }

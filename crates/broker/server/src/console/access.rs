@@ -25,10 +25,6 @@ impl BrokerAccess {
     pub(super) fn new(node: &Arc<Node>, tickets: &Arc<Tickets>) -> Self {
         Self { node: Arc::clone(node), tickets: Arc::clone(tickets), hasher: RandomState::new() }
     }
-
-    fn is_subject_to_acls(&self, principal: &Principal) -> bool {
-        self.node.authorization.as_ref().is_some_and(|it| !it.authorizer.is_super_user(principal))
-    }
 }
 
 fn applies_to(acls: &AclIndex, acl: &Acl, principal: &Principal) -> bool {
@@ -45,6 +41,10 @@ impl AccessControl for BrokerAccess {
         self.hasher.hash_one([ScramMechanism::Sha256, ScramMechanism::Sha512].map(|mechanism| {
             image.scram_credential(user, mechanism.id()).map(|credential| &credential.stored_key)
         }))
+    }
+
+    fn is_subject_to_acls(&self, principal: &Principal) -> bool {
+        self.node.authorization.as_ref().is_some_and(|it| !it.authorizer.is_super_user(principal))
     }
 
     fn acl_version(&self, principal: &Principal) -> u64 {

@@ -9,6 +9,7 @@ use model::ErrorCode;
 use tokio::time::timeout;
 
 use super::{Group, Position};
+use crate::answer::Failure;
 use crate::ask::BROKER_TIMEOUT;
 use crate::compute;
 use crate::lag_timestamps::RecordLocation;
@@ -41,7 +42,7 @@ pub(crate) async fn date(user: &User, groups: &mut [Group], missing: &mut Missin
             Ok(timestamp) => _ = dates.insert(location, timestamp.filter(|ms| *ms >= 0).unwrap_or(NO_AGE)),
             // A user may be allowed to see the lag but not the records.
             Err(error) if error.code() == Some(ErrorCode::TopicAuthorizationFailed) => {}
-            Err(error) => missing.add(GAP, error),
+            Err(error) => missing.add(GAP, Failure::from(error)),
         }
     }
     for position in groups.iter_mut().flat_map(|group| &mut group.positions) {

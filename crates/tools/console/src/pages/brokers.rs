@@ -30,7 +30,7 @@ pub(crate) async fn page(user: &User) -> Result<Page, Failure> {
         .unwrap_or_default();
     let (described, topology) = (described?, topology?);
     let dirs = log_dirs(user, &topology.brokers, &mut missing).await;
-    let body = to_json(&described, &topology, &dirs, report.as_ref());
+    let body = to_json(&described, &topology, &dirs, report.as_ref(), &missing);
     Ok(Page::new(body, user.ottla_command("broker list"), missing))
 }
 
@@ -58,6 +58,7 @@ fn to_json(
     topology: &Topology,
     dirs: &[LogDir],
     report: Option<&BalancingResponse>,
+    missing: &Missing,
 ) -> Value {
     let (mut leading, mut holding) = (BTreeMap::<i32, usize>::new(), BTreeMap::<i32, usize>::new());
     for partition in topology.topics.values().flat_map(|topic| topic.partitions.values()) {
@@ -77,7 +78,9 @@ fn to_json(
             "id": id,
             "address": format!("{}:{}", broker.host, broker.port),
             "rack": broker.rack.as_deref(),
-            "is_up": !broker.is_fenced,
+            // Only the active controller fences a broker, and there may be none.
+            "is_up": !broker.is_fenced && !missing.has_broker(BrokerId(id)),
+            "is_fenced": broker.is_fenced,
             "mode": report.and_then(|report| balancing::node(report, BrokerId(id))).map(mode_json),
             "leads": leading.get(&id).copied().unwrap_or_default(),
             "holds": holding.get(&id).copied().unwrap_or_default(),

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use client::admin::groups::decode_assignment;
 use health::evidence::{add_progress, event_row};
+use health::{Finding, Snapshot};
 use protocol::Str;
 use protocol::messages::consumer_group_describe::{self as consumer, ConsumerGroupDescribeRequest};
 use protocol::messages::describe_groups::{DescribeGroupsRequest, DescribedGroupMember};
@@ -17,7 +18,7 @@ use tokio::sync::Semaphore;
 
 use super::share_groups;
 use crate::answer::{Failure, Page, refused};
-use crate::ask::each;
+use crate::ask::{BROKER_TIMEOUT, each};
 use crate::finding::{level, to_json};
 use crate::lag::{Batches, Group, Position, SHARE, groups};
 use crate::missing::Missing;
@@ -67,7 +68,11 @@ pub(crate) async fn page(user: &Arc<User>) -> Result<Page, Failure> {
 
 pub(crate) async fn group(user: &Arc<User>, id: &str) -> Result<Page, Failure> {
     let mut missing = Missing::default();
-    let (group, topology) = find(user, id, &mut missing).await?;
+    let (mut group, topology) = find(user, id, &mut missing).await?;
+    if group.kind == SHARE {
+        group.findings.extend(Box::pin(queue_findings(user, id)).await?);
+        group.findings.sort_by_key(|finding| finding.severity);
+    }
     let mut history = lag_history(user, &topology.brokers, Some(id), &missing).await;
     let now = user.now();
     let mut body = summary(&group, now);
@@ -81,6 +86,14 @@ pub(crate) async fn group(user: &Arc<User>, id: &str) -> Result<Page, Failure> {
     body["since"] = history.since_ms.into();
     let verb = if group.kind == SHARE { "share describe" } else { "group describe" };
     Ok(Page::new(body, user.ottla_command(verb).argument(id), missing))
+}
+
+/// Returns what the brokers report about a share group's jobs and dead letters, as the overview lists it.
+async fn queue_findings(user: &User, id: &str) -> Result<Vec<Finding>, Failure> {
+    let snapshot = Snapshot::collect(&user.cluster, &user.controllers, BROKER_TIMEOUT).await?;
+    let mut findings = health::evaluate(&snapshot);
+    findings.retain(|finding| finding.subject.strip_prefix("group ") == Some(id));
+    Ok(findings)
 }
 
 /// Finds a group and its offsets. Queries all brokers, because its coordinator may be down.

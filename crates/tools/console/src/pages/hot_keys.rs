@@ -82,7 +82,7 @@ async fn sample(user: &User, name: &Arc<str>) -> Result<Page, Failure> {
             Ok(Err(error)) if error.code() == Some(model::ErrorCode::TopicAuthorizationFailed) => {
                 return Err(Failure::about(name, error));
             }
-            Ok(Err(error)) => missing.add(format!("{name}-{}", quota.partition), error),
+            Ok(Err(error)) => missing.add(format!("{name}-{}", quota.partition), Failure::from(error)),
             Err(_) => {
                 missing.add("the rest of the sample", format!("not read within {} s", TIME_MAX.as_secs()));
                 break;

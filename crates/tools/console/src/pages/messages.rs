@@ -1,15 +1,16 @@
 //! Browses a topic's records: the newest, or from an offset or timestamp, with an optional filter.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use serde_json::{Value, json};
+use serde_json::json;
 use tokio::sync::Semaphore;
 
+use super::tail::start_positions;
 use crate::answer::{Failure, Page};
 use crate::compute;
 use crate::missing::Missing;
 use crate::parameters::Parameters;
+use crate::reading::positions::{self, Positions};
 use crate::reading::{Direction, Filter, PageReader, Range, Scope, Source, TopicDecoder, ranges};
 use crate::topology::Topology;
 use crate::user::User;
@@ -33,7 +34,7 @@ pub(crate) async fn page(user: &Arc<User>, topic: &str, query: &Parameters) -> R
 async fn read(user: &User, topic: &Arc<str>, query: &Parameters) -> Result<Page, Failure> {
     let (scope, filter) = (Scope::of(query)?, Filter::of(query)?);
     let limit = query.number("limit")?.unwrap_or(LIMIT).clamp(1, LIMIT_MAX);
-    let at = query.get("at").map(positions).transpose()?;
+    let at = positions::parse(query)?;
     let (topology, direction) = (Topology::of(user, topic).await?, scope.direction());
     let partitions = scope.check(&topology, topic)?;
     let (mut bounds, mut missing) = (scope.bounds().and(filter.bounds()), Missing::default());
@@ -43,6 +44,11 @@ async fn read(user: &User, topic: &Arc<str>, query: &Parameters) -> Result<Page,
     let (mut ranges, offsets) = ranges(user, &topology, topic, &bounds, &mut missing).await;
     if let Some(at) = &at {
         ranges.iter_mut().for_each(|range| resume(range, at, direction));
+    }
+    let mut tail_at = start_positions(user, &topology, topic, scope.partition(), &mut missing).await;
+    let held_back: i64 = ranges.iter().map(|range| held_back(range, &tail_at)).sum();
+    for range in &ranges {
+        tail_at.entry(range.partition).and_modify(|next| *next = range.high.min(*next));
     }
     let limit = limit.min(LIMIT.max(ROWS_MAX / ranges.len().max(1)));
     let consume = filter.command(user.ottla_command("consume").with("-o wide"));
@@ -54,11 +60,11 @@ async fn read(user: &User, topic: &Arc<str>, query: &Parameters) -> Result<Page,
     };
     let (decoder, allowance) = (&TopicDecoder::new(&user.cluster, topic), &user.allowance());
     let source = Source { cluster: &user.cluster, topic, topic_id: topology.id(topic), decoder, allowance };
-    let mut found = PageReader::new(source, &filter, direction, limit).run(ranges, missing).await;
+    let mut found = PageReader::new(source, &filter, direction, limit).run(ranges, missing).await?;
     filter.add_omitted(&mut found.missing);
     // One of several pages need not have every field.
-    if let Some(error) = filter.unknown_field().filter(|_| found.rest.is_empty() && at.is_none()) {
-        found.missing.add("a field of the filter", error);
+    if found.rest.is_empty() && at.is_none() {
+        filter.add_unknown_field(&mut found.missing);
     }
     let mut body = json!({
         "topic": &**topic,
@@ -67,14 +73,16 @@ async fn read(user: &User, topic: &Arc<str>, query: &Parameters) -> Result<Page,
         "newest_first": direction == Direction::Backward,
         "looked_at": found.looked_at,
         "is_tired": found.is_over_budget,
-        "more": written(&found.rest),
+        "more": positions::format(&found.rest),
+        "held_back": held_back,
+        "tail": { "topic_id": topology.id(topic).to_string(), "at": tail_at },
     });
     body["messages"] = found.rows.into();
     Ok(Page::new(body, scope.command(consume, topic), found.missing))
 }
 
 /// Narrows a range to what the previous pages have left.
-fn resume(range: &mut Range, at: &BTreeMap<i32, i64>, direction: Direction) {
+fn resume(range: &mut Range, at: &Positions, direction: Direction) {
     let Some(at) = at.get(&range.partition).map(|at| (*at).clamp(range.low, range.high)) else { return };
     match direction {
         Direction::Backward => range.high = at,
@@ -82,23 +90,10 @@ fn resume(range: &mut Range, at: &BTreeMap<i32, i64>, direction: Direction) {
     }
 }
 
-/// Parses a comma-separated list of `partition:offset`.
-fn positions(text: &str) -> Result<BTreeMap<i32, i64>, Failure> {
-    let pair = |pair: &str| {
-        let (partition, offset) = pair.split_once(':')?;
-        Some((partition.parse().ok()?, offset.parse().ok()?))
-    };
-    let read: Option<BTreeMap<_, _>> = text.split(',').map(pair).collect();
-    read.ok_or_else(|| {
-        Failure::bad(format!("at={text}: expected a comma-separated list of partition:offset"))
-    })
-}
-
-/// Formats the input of [`positions`]. Returns null when the search is complete.
-fn written(positions: &BTreeMap<i32, i64>) -> Value {
-    let pairs: Vec<String> =
-        positions.iter().map(|(partition, offset)| format!("{partition}:{offset}")).collect();
-    if pairs.is_empty() { Value::Null } else { pairs.join(",").into() }
+/// Returns the number of offsets of a range that follow the start of an open transaction.
+fn held_back(range: &Range, stable_ends: &Positions) -> i64 {
+    let stable = stable_ends.get(&range.partition).filter(|offset| **offset >= 0);
+    stable.map_or(0, |stable| range.high - (*stable).clamp(range.low, range.high))
 }
 
 #[cfg(test)]
@@ -111,21 +106,12 @@ mod tests {
     fn page_resumes_within_the_log() {
         let resumed = |at, direction| {
             let mut range = Range { partition: 0, leader: BrokerId(1), low: 10, high: 50 };
-            resume(&mut range, &BTreeMap::from([(0, at)]), direction);
+            resume(&mut range, &Positions::from([(0, at)]), direction);
             (range.low, range.high)
         };
         assert_eq!(resumed(30, Direction::Backward), (10, 30));
         assert_eq!(resumed(3, Direction::Backward), (10, 10));
         assert_eq!(resumed(30, Direction::Forward), (30, 50));
         assert_eq!(resumed(99, Direction::Forward), (50, 50));
-    }
-
-    #[test]
-    fn positions_are_read_as_they_were_written() {
-        let at = BTreeMap::from([(0, 12), (3, 4)]);
-        assert_eq!(written(&at), "0:12,3:4");
-        assert_eq!(positions("0:12,3:4").unwrap(), at);
-        assert_eq!(written(&BTreeMap::new()), Value::Null);
-        assert!(positions("0").is_err() && positions("").is_err());
     }
 }

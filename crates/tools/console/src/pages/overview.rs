@@ -6,6 +6,7 @@ use std::sync::Arc;
 use client::text::plural;
 use health::{Area, Finding, Problem, Severity, Snapshot, checks};
 use model::BrokerId;
+use protocol::balancing::{NodeProgress, state};
 use serde_json::{Value, json};
 
 use super::log_dirs::{LogDir, log_dirs, sizes};
@@ -39,6 +40,7 @@ pub(crate) async fn page(user: &User) -> Result<Page, Failure> {
     if findings.iter().any(|finding| finding.check == checks::PARTITIONS_OFFLINE.name) {
         findings.extend(blocked_groups(user, &snapshot, &topology, &listed, &mut missing).await);
     }
+    let group_ids: BTreeSet<String> = listed.iter().map(|group| group.id.clone()).collect();
     let mut ranking = Box::pin(Ranking::measure(user, &topology, listed, &mut missing)).await;
     let (cluster, shared) = (Arc::clone(&user.cluster), Arc::clone(&snapshot));
     let diagnosis =
@@ -57,19 +59,21 @@ pub(crate) async fn page(user: &User) -> Result<Page, Failure> {
     findings.sort_by_key(|finding| finding.severity);
     let names: BTreeSet<&str> = metadata.topics.iter().map(|topic| &*topic.name).collect();
     let is_restricted = !snapshot.denied.is_empty();
+    let modes: Vec<String> = snapshot.modes.iter().filter_map(describe_mode).collect();
     let sentence = match summary(&findings, &ranking, missing.is_empty()) {
+        ALL_IS_WELL if !modes.is_empty() => "No problem found.",
         ALL_IS_WELL if is_restricted => "No problem found in your topics and groups.",
         sentence => sentence,
     };
     let body = json!({
-        "sentence": sentence,
+        "sentence": modes.iter().fold(sentence.to_owned(), |all, mode| format!("{all} {mode}")),
         "is_restricted": is_restricted,
-        "is_well": findings.iter().all(|it| it.severity == Severity::Note) && missing.is_empty(),
+        "is_well": findings.iter().all(|it| it.severity == Severity::Note) && missing.is_empty() && modes.is_empty(),
         "findings": findings.iter().map(to_json).collect::<Value>(),
-        "problems": health::by_cause(&snapshot, &findings).iter().map(problem_json).collect::<Value>(),
+        "problems": health::by_cause(&snapshot, &findings).iter().map(|it| problem_json(it, &group_ids)).collect::<Value>(),
         "cluster_id": metadata.cluster_id.as_deref().unwrap_or_default(),
         "brokers": alive.iter().chain(&snapshot.fenced).collect::<BTreeSet<_>>().len(),
-        "brokers_up": alive.len(),
+        "brokers_up": alive.iter().filter(|id| !missing.has_broker(**id)).count(),
         "topics": metadata.topics.iter().filter(|topic| !topic.is_internal).count(),
         "partitions": metadata.topics.iter().filter(|topic| !topic.is_internal).map(|topic| topic.partitions.len()).sum::<usize>(),
         "largest": largest(&names, &dirs),
@@ -139,11 +143,29 @@ fn summary(findings: &[Finding], ranking: &Ranking, is_complete: bool) -> &'stat
     }
 }
 
-fn problem_json(problem: &Problem) -> Value {
+fn describe_mode(node: &NodeProgress) -> Option<String> {
+    match &*node.state {
+        state::MAINTENANCE => Some(format!("Broker {} is in maintenance.", node.node_id)),
+        state::DECOMMISSIONING => Some(format!("Broker {} is being decommissioned.", node.node_id)),
+        _ => None,
+    }
+}
+
+/// A finding can outlast its group, which then has no page to link to.
+fn problem_json(problem: &Problem, group_ids: &BTreeSet<String>) -> Value {
+    let linked = |finding: &Finding| {
+        let mut shown = to_json(finding);
+        match finding.subject.strip_prefix("group ") {
+            Some(id) if group_ids.contains(id) => shown["group"] = id.into(),
+            Some(_) => shown["page"] = Value::Null,
+            None => {}
+        }
+        shown
+    };
     json!({
         "level": level(problem.severity()),
-        "causes": problem.causes.iter().map(to_json).collect::<Value>(),
-        "consequences": problem.consequences.iter().map(to_json).collect::<Value>(),
+        "causes": problem.causes.iter().map(linked).collect::<Value>(),
+        "consequences": problem.consequences.iter().map(linked).collect::<Value>(),
     })
 }
 

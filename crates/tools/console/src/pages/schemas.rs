@@ -114,12 +114,15 @@ pub(crate) async fn subject(user: &User, name: &str, query: &Parameters) -> Resu
                 body["verdict"] =
                     json!({ "is_compatible": verdict.is_compatible, "messages": verdict.messages });
             }
-            Err(error) => missing.add("the compatibility of the two versions", error),
+            Err(error) => missing.add("the compatibility of the two versions", Failure::from(error)),
         }
     }
     match registry.effective_config(Some(name)).await {
         Ok(config) => body[LEVEL] = config.get(LEVEL).cloned().into(),
         Err(error) => Failure::from(error).add_to(&mut missing, "the compatibility level"),
+    }
+    if let Ok(own) = registry.own_config(Some(name)).await {
+        body["is_inherited"] = own.is_none_or(|config| !config.contains_key(LEVEL)).into();
     }
     let get = user.ottla_command("schema get").with(&format!("--version {version}")).argument(name);
     let diff = body["against"].as_i64().map(|against| {

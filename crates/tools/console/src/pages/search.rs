@@ -17,6 +17,7 @@ use axum::response::Response;
 use query::{Bounds, Query};
 use serde_json::json;
 
+use super::tail::start_positions;
 use crate::answer::{Failure, Page};
 use crate::compute;
 use crate::missing::Missing;
@@ -47,6 +48,10 @@ pub(crate) async fn plan(user: &User, topic: &str, query: &Parameters) -> Result
     let command = match Search::parse(user, topic, query).await {
         Ok(Search::Matches(scope, filter)) => {
             body["newest_first"] = (scope.direction() == Direction::Backward).into();
+            // The search reports the partitions that are unavailable.
+            let at =
+                start_positions(user, &topology, topic, scope.partition(), &mut Missing::default()).await;
+            body["tail"] = json!({ "topic_id": topology.id(topic).to_string(), "at": at });
             scope.command(filter.command(user.ottla_command("consume").with("-o wide")), topic)
         }
         Ok(Search::Sql(_, text)) => user.ottla_command("sql").argument(&text).into(),

@@ -86,6 +86,8 @@ pub(crate) async fn topic(user: &User, name: &str) -> Result<Page, Failure> {
     body["bytes"] = bytes_by_topic(&dirs).get(name).copied().into();
     body["leader_bytes"] = leader_bytes(name, &topic, &sizes).into();
     body["partition_list"] = topic.partitions.iter().map(row).collect();
+    body["unresponsive"] =
+        topology.brokers.iter().filter(|id| missing.has_broker(**id)).map(|id| id.0).collect();
     // Apache Kafka and older brokers have no tables and no tenants.
     let tables = client::admin::tables::describe(&user.cluster, Some(name)).await.unwrap_or_default().tables;
     body["tenant"] =

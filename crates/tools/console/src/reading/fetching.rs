@@ -4,7 +4,10 @@ use client::{ClientError, Cluster};
 use model::{BrokerId, ErrorCode, Uuid};
 use protocol::messages::fetch::{FetchPartition, FetchRequest, FetchTopic, PartitionData};
 
-const READ_COMMITTED: i8 = 1;
+use crate::offsets::READ_COMMITTED;
+
+/// The brokers' error code does not say which permission is lacking.
+const READ_DENIED: &str = "you are not authorized to read its records, which needs the Read permission";
 /// The replica ID of a consumer.
 const CONSUMER: i32 = -1;
 const NO_EPOCH: i32 = -1;
@@ -39,7 +42,7 @@ pub(crate) async fn fetch(
         let FetchPosition { topic, partition, offset } = wanted;
         return Err(ClientError::Refused {
             code,
-            message: None,
+            message: (code == ErrorCode::TopicAuthorizationFailed).then(|| READ_DENIED.to_owned()),
             what: format!("reading {topic}-{partition} at offset {offset}"),
         });
     }

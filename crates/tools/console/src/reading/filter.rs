@@ -2,12 +2,12 @@
 
 use std::collections::HashMap;
 
-use query::{Bounds, regex_limits};
+use query::Bounds;
 use record_codec::Part;
-use regex::bytes::{Regex, RegexBuilder};
 use serde_json::value::RawValue;
 
 use super::decoding::{JSON_BYTES_MAX, Message};
+use super::pattern::Pattern;
 use crate::answer::Failure;
 use crate::command::Command;
 use crate::missing::Missing;
@@ -16,8 +16,6 @@ use crate::parameters::Parameters;
 const PARAMETERS: [&str; 8] = ["text", "filter", "key", "value", "header", "field", "since", "until"];
 const PARAMETER_BYTES_MAX: usize = 8 << 10;
 const QUERIED_BYTES_MAX: usize = JSON_BYTES_MAX;
-/// Memory limit of one regular expression.
-const EXPRESSION_BYTES_MAX: usize = 1 << 20;
 /// Limit on the steps that the patterns may take for one record in their worst case.
 const STEPS_MAX: usize = 1 << 31;
 /// Limits of the field filter, which bound its memory. A larger value does not match.
@@ -29,18 +27,19 @@ const TOO_EXPENSIVE: &str = "the record is too large for this search; simplify i
 #[derive(Debug, Default)]
 pub(crate) struct Filter {
     /// A pattern for the key or the value.
-    text: Option<Regex>,
+    text: Option<Pattern>,
     /// An expression of `--filter`, with its source.
     expression: Option<(query::Filter, String)>,
-    key: Option<Regex>,
-    value: Option<Regex>,
+    key: Option<Pattern>,
+    value: Option<Pattern>,
     /// A header name, and optionally a pattern for its value.
-    header: Option<(String, Option<Regex>)>,
+    header: Option<(String, Option<Pattern>)>,
     field: Option<Field>,
     since: Option<i64>,
     until: Option<i64>,
-    /// The greatest [`regex_limits::steps_per_byte`] of the patterns.
+    /// The greatest [`Pattern::steps_per_byte`] of the patterns.
     steps_per_byte: usize,
+    has_conditions: bool,
 }
 
 impl Filter {
@@ -53,7 +52,7 @@ impl Filter {
             return Err(Failure::bad(format!("{name} is longer than {PARAMETER_BYTES_MAX} bytes")));
         }
         let header = query.get("header").map(|text| match text.split_once('=') {
-            Some((name, value)) => Ok((name.trim().to_owned(), Some(pattern(value.trim())?))),
+            Some((name, value)) => Ok((name.trim().to_owned(), Some(Pattern::parse(value.trim())?))),
             None => Ok::<_, Failure>((text.trim().to_owned(), None)),
         });
         let expression = query.get("filter").map(|text| match query::Filter::parse(text) {
@@ -61,22 +60,28 @@ impl Filter {
             Err(error) => Err(Failure::bad(format!("invalid filter: {error}"))),
         });
         let mut filter = Self {
-            text: query.get("text").map(pattern).transpose()?,
+            text: query.get("text").map(Pattern::parse).transpose()?,
             expression: expression.transpose()?,
-            key: query.get("key").map(pattern).transpose()?,
-            value: query.get("value").map(pattern).transpose()?,
+            key: query.get("key").map(Pattern::parse).transpose()?,
+            value: query.get("value").map(Pattern::parse).transpose()?,
             header: header.transpose()?,
             field: query.get("field").map(Field::parse).transpose()?,
             since: query.number("since")?,
             until: query.number("until")?,
             steps_per_byte: 0,
+            has_conditions: Self::first_parameter(query).is_some(),
         };
         let header = filter.header.as_ref().and_then(|(_, pattern)| pattern.as_ref());
         let field = filter.field.as_ref().map(|field| &field.pattern);
         let patterns = [filter.text.as_ref(), filter.key.as_ref(), filter.value.as_ref(), header, field];
-        let steps = |pattern: &Regex| regex_limits::steps_per_byte(pattern.as_str(), EXPRESSION_BYTES_MAX);
-        filter.steps_per_byte = patterns.into_iter().flatten().map(steps).max().unwrap_or(0);
+        filter.steps_per_byte =
+            patterns.into_iter().flatten().map(Pattern::steps_per_byte).max().unwrap_or(0);
         Ok(filter)
+    }
+
+    /// Returns whether every record matches.
+    pub(crate) fn is_empty(&self) -> bool {
+        !self.has_conditions
     }
 
     /// Returns the name of a parameter that sets a condition, if there is one.
@@ -101,7 +106,7 @@ impl Filter {
             missing.add(message.name(), TOO_EXPENSIVE);
             return false;
         }
-        let has = |pattern: &Option<Regex>, bytes: Option<&[u8]>| {
+        let has = |pattern: &Option<Pattern>, bytes: Option<&[u8]>| {
             pattern.as_ref().is_none_or(|pattern| bytes.is_some_and(|bytes| pattern.is_match(bytes)))
         };
         let record = &message.stored;
@@ -145,7 +150,14 @@ impl Filter {
         self.unknown_field().map_or(Ok(()), |text| Err(Failure::bad(text)))
     }
 
-    pub(crate) fn unknown_field(&self) -> Option<String> {
+    /// Adds a field of the expression that no record has had so far to `missing`.
+    pub(crate) fn add_unknown_field(&self, missing: &mut Missing) {
+        if let Some(error) = self.unknown_field() {
+            missing.add("a field of the filter", error);
+        }
+    }
+
+    fn unknown_field(&self) -> Option<String> {
         self.expression.as_ref()?.0.unknown_field()
     }
 
@@ -157,8 +169,8 @@ impl Filter {
 
     /// Adds the conditions to an `ottla consume` command.
     pub(crate) fn command(&self, consume: Command) -> Command {
-        let matches = |path: &str, pattern: &Regex| format!("{path} matches {}", quoted(pattern.as_str()));
-        let header = |(name, pattern): &(String, Option<Regex>)| {
+        let matches = |path: &str, pattern: &Pattern| format!("{path} matches {}", quoted(&pattern.source()));
+        let header = |(name, pattern): &(String, Option<Pattern>)| {
             let path = format!("header[{}]", quoted(name));
             pattern.as_ref().map_or_else(|| format!("{path} != null"), |pattern| matches(&path, pattern))
         };
@@ -214,18 +226,14 @@ fn quoted(text: &str) -> String {
 struct Field {
     path: Vec<String>,
     /// Unlike the other filters, plain text must equal the whole field.
-    pattern: Regex,
+    pattern: Pattern,
 }
 
 impl Field {
     fn parse(text: &str) -> Result<Self, Failure> {
         let invalid = || Failure::bad(format!("field={text}: expected PATH=TEXT, such as customer.name=Ann"));
         let (path, wanted) = text.split_once('=').ok_or_else(invalid)?;
-        let wanted = wanted.trim();
-        let pattern = match regular_expression(wanted) {
-            Some(_) => pattern(wanted)?,
-            None => pattern(&format!("/(?i)^{}$/", regex::escape(wanted)))?,
-        };
+        let pattern = Pattern::parse_whole(wanted)?;
         let path: Vec<String> = path.trim().split('.').map(str::to_owned).collect();
         if path.len() > FIELD_DEPTH_MAX {
             return Err(Failure::bad(format!(
@@ -264,22 +272,6 @@ impl Field {
     }
 }
 
-/// Returns the text between the slashes of `/expression/`.
-fn regular_expression(text: &str) -> Option<&str> {
-    text.strip_prefix('/').and_then(|text| text.strip_suffix('/')).filter(|text| !text.is_empty())
-}
-
-fn pattern(text: &str) -> Result<Regex, Failure> {
-    let source =
-        regular_expression(text).map_or_else(|| format!("(?i){}", regex::escape(text)), str::to_owned);
-    let built = RegexBuilder::new(&source)
-        .nest_limit(regex_limits::NESTING_MAX)
-        .size_limit(EXPRESSION_BYTES_MAX)
-        .dfa_size_limit(EXPRESSION_BYTES_MAX)
-        .build();
-    built.map_err(|error| Failure::bad(format!("{text} is not a valid regular expression: {error}")))
-}
-
 #[cfg(test)]
 mod tests {
     use model::{Compression, TimestampType};
@@ -313,7 +305,7 @@ mod tests {
             assert!(check(query, "a".repeat(1000), &mut missing) && missing.is_empty(), "{query}");
             assert!(!check(query, "a".repeat(1 << 20), &mut missing) && !missing.is_empty(), "{query}");
         }
-        assert!(pattern(&format!("/{}a{}/", "(".repeat(124), ")*".repeat(124))).is_err());
+        assert!(Pattern::parse(&format!("/{}a{}/", "(".repeat(124), ")*".repeat(124))).is_err());
     }
 
     #[test]

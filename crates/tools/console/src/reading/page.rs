@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use client::{ClientError, Cluster};
 use futures_util::stream::{self, StreamExt as _};
-use model::Uuid;
+use model::{ErrorCode, Uuid};
 use parking_lot::Mutex;
 use serde_json::Value;
 use tokio::time::Instant;
@@ -19,6 +19,7 @@ use super::fetching::{FetchPosition, fetch};
 use super::filter::Filter;
 use super::scope::{Direction, Range};
 use super::shown::{row, row_bytes};
+use crate::answer::Failure;
 use crate::memory::Allowance;
 use crate::missing::Missing;
 
@@ -99,7 +100,7 @@ impl<'a> PageReader<'a> {
         }
     }
 
-    pub(crate) async fn run(&self, ranges: Vec<Range>, missing: Missing) -> Found {
+    pub(crate) async fn run(&self, ranges: Vec<Range>, missing: Missing) -> Result<Found, Failure> {
         *self.missing.lock() = missing;
         let mut found = Found::default();
         // Size the first window so that every partition can finish it, even if each record is as large as a
@@ -113,14 +114,20 @@ impl<'a> PageReader<'a> {
         while let Some((partition, answer)) = answers.next().await {
             match answer {
                 Ok(part) => parts.push(part),
-                Err(error) => self.missing.lock().add(format!("{}-{partition}", self.source.topic), error),
+                Err(error) if error.code() == Some(ErrorCode::TopicAuthorizationFailed) => {
+                    return Err(Failure::about(self.source.topic, error));
+                }
+                Err(error) => {
+                    let name = format!("{}-{partition}", self.source.topic);
+                    self.missing.lock().add(&name, Failure::about(&name, error));
+                }
             }
         }
         found.missing = std::mem::take(&mut *self.missing.lock());
         found.is_over_budget = self.is_over_budget();
         found.looked_at = self.looked_at.load(Ordering::Relaxed);
         merge(parts, self.direction, self.limit, &mut found);
-        found
+        Ok(found)
     }
 
     fn is_over_budget(&self) -> bool {

@@ -80,6 +80,10 @@ impl Scope {
         }
     }
 
+    pub(crate) fn partition(self) -> Option<i32> {
+        self.partition
+    }
+
     pub(crate) fn direction(self) -> Direction {
         if self.start == Start::Newest { Direction::Backward } else { Direction::Forward }
     }

@@ -1,5 +1,8 @@
 // Requests to the console's own server.
 
+/** Far longer than the server waits for the brokers. */
+const CHANGE_TIMEOUT_MS = 120_000;
+
 /** Dispatches `required` when the server asks for a login. */
 export const login = new EventTarget();
 
@@ -24,7 +27,7 @@ export function get(path) {
 // A browser repeats a request by itself if its connection breaks, which the server notices by the second.
 export function post(path, body) {
   const headers = { 'x-ottla-console': '1', 'x-ottla-request-id': crypto.getRandomValues(new BigUint64Array(1)).join(), 'content-type': 'application/json' };
-  return request(path, { method: 'POST', headers, body: JSON.stringify(body) }).then(json);
+  return request(path, { method: 'POST', headers, body: JSON.stringify(body), signal: AbortSignal.timeout(CHANGE_TIMEOUT_MS) }).then(json);
 }
 
 /**

@@ -69,6 +69,9 @@ const NAVIGATION = [
   ['Access', [['/acls', 'ACLs'], ['/teams', 'Roles and tenants'], ['/users', 'Users and quotas']]],
 ];
 
+/** A refresh that takes longer than this leaves the page out of date. */
+const SLOW_MS = 20000;
+
 const main = document.getElementById('main');
 const nav = document.getElementById('nav');
 const menu = document.getElementById('menu');
@@ -129,9 +132,10 @@ async function refresh(visitId, isFirst) {
   clearTimeout(timer);
   const { page } = route;
   const path = page.api(route);
+  const slow = setTimeout(() => visitId === visit && !isFirst && showStaleNotice('warning', 'The broker is slow to respond.'), SLOW_MS);
   let data;
   try {
-    data = await get(path);
+    data = await get(path).finally(() => clearTimeout(slow));
   } catch (failure) {
     if (visitId !== visit) return;
     if (isFirst) main.replaceChildren(...head(), notice('bad', text(failure.message)), retryButton());

@@ -6,7 +6,7 @@ import { plural } from '/assets/format.js';
 import { mark } from '/assets/parts.js';
 
 /**
- * @typedef {{ level: string, is_failure?: boolean, subject?: string, what: string, remedy: string, page: string }} Finding
+ * @typedef {{ level: string, is_failure?: boolean, subject?: string, what: string, remedy: string, page: string | null, group?: string }} Finding
  * @typedef {{ level: string, causes: Finding[], consequences: Finding[] }} Problem
  */
 
@@ -70,7 +70,7 @@ function summary(subject, { level, causes, consequences }) {
 
 /** @param {Problem} problem */
 function details({ causes, consequences }) {
-  const linked = (/** @type {Finding} */ it) => finding(it, link(it.subject?.startsWith('group ') ? address('groups', it.subject.slice(6)) : it.page, 'Details'));
+  const linked = (/** @type {Finding} */ it) => finding(it, it.page && link(it.group === undefined ? it.page : address('groups', it.group), 'Details'));
   return el('div', { class: 'explained' }, causes.map(linked), consequences.length > 0 && [
     el('h2', null, 'As a result'),
     el('ul', { class: 'consequences' }, consequences.map((it) => el('li', { class: it.level }, linked(it)))),

@@ -40,6 +40,16 @@ export function empty(...children) {
 }
 
 /**
+ * Describes an empty list. Brokers leave out what a user may not describe, without saying so.
+ * @param {{ is_subject_to_acls: boolean }} data A page's data.
+ * @param {string} things
+ * @param {string} otherwise
+ */
+export function noneVisible(data, things, otherwise) {
+  return data.is_subject_to_acls ? `There are no ${things} that your ACLs let you see.` : otherwise;
+}
+
+/**
  * Introduces a feature that is not in use yet.
  * @param {{ title: string, about: string, step: string, command: string, note: (Node | string)[] }} content
  */
@@ -50,7 +60,7 @@ export function gettingStarted({ title, about, step, command, note }) {
 // columns: { label, cell(row), by(row) to sort, number: true, writes: true to hide it in read-only mode }.
 // `keep` preserves sort order, search and length across refreshes.
 export function table(keep, name, columns, rows, options = {}) {
-  const state = (keep[name] ??= { by: null, down: false, search: '', all: false });
+  const state = (keep[name] ??= { by: null, down: false, search: options.initialSearch ?? '', all: false });
   const container = el('div', { class: 'tabled' });
   const draw = () => container.replaceChildren(...content());
   const content = () => {

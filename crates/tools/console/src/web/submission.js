@@ -89,9 +89,13 @@ export class Submission {
         notice('warning', el('strong', null, options.uncertain ?? 'The change may have been applied. Check before you send it again.'), el('p', null, text(failure.message))),
         options.recover?.(failure) ?? el('button', { type: 'button', class: 'risky', onclick: again }, 'Send it again'),
       ]);
+    } else if (failure.status === 401) {
+      // The user sees this after the next login.
+      this.#show(notice('warning', 'Nothing was changed, because your session had ended.'));
     } else {
       this.#show([notice('bad', text(failure.message)), options.recover?.(failure)]);
     }
+    this.feedback.scrollIntoView({ block: 'nearest' });
   }
 
   #allowRepeat() {

@@ -3,7 +3,7 @@
 import { review } from '/assets/changes/dialog.js';
 import { address, el, text } from '/assets/dom.js';
 import { count, duration, plural, timeToSecond } from '/assets/format.js';
-import { table } from '/assets/parts.js';
+import { noneVisible, table } from '/assets/parts.js';
 
 export const deletedTopics = {
   title: () => 'Recently deleted topics',
@@ -17,7 +17,7 @@ export const deletedTopics = {
       { label: 'Time left', number: true, by: (row) => row.left_ms, cell: (row) => duration(row.left_ms) },
       { label: 'Until', cell: (row) => (row.left_ms < 1e13 ? timeToSecond(row.until) : '–') },
       { label: 'Action', writes: true, cell: (row) => el('button', { type: 'button', onclick: () => undelete(row, route) }, 'Undelete…') },
-    ], data.deleted_topics, { search: (row) => row.topic, hint: 'Search topics', none: data.missing.length ? 'No deleted topic is known.' : 'No topic can be restored.' }),
+    ], data.deleted_topics, { search: (row) => row.topic, hint: 'Search topics', none: data.missing.length ? 'No deleted topic is known.' : noneVisible(data, 'deleted topics', 'No topic can be restored.') }),
   ],
 };
 

@@ -39,7 +39,7 @@ export function exporter(topic, path, leaving) {
       report.append(notice('bad', el('strong', null, 'The export is incomplete. '), reason,
         update.matched > 0 && ['You can save what it has: ', saveLink(parts, `${topic}-incomplete.${format}`)]));
     };
-    const search = runSearch(`${path}&format=${format}`, leaving, (update) => {
+    const search = runSearch(topic, `${path}&format=${format}`, leaving, (update) => {
       if (update.data) {
         const part = new Blob([update.data]);
         parts.push(part);

@@ -7,7 +7,7 @@ const FROM = [['newest', 'Newest first'], ['oldest', 'From the beginning'], ['of
 /** Each language is named after the parameter that holds its text. */
 const LANGUAGES = {
   text: { label: 'Text', example: 'refund, or /order-[0-9]+/', hint: 'Finds text in keys and values, in any case. Put a regular expression between slashes.' },
-  filter: { label: 'Filter', example: 'value.amount > 100 and key contains "eu"', hint: 'As in ottla consume --filter: key, value.FIELD, raw.value, header.NAME, partition, offset, timestamp; ==, <, contains, matches, and, or, not. A time without an offset is UTC.' },
+  filter: { label: 'Filter', example: 'value.amount > 100 and key contains "eu"', hint: 'As in ottla consume --filter: key, value.FIELD, raw.value, header.NAME, partition, offset, timestamp; ==, <, contains, matches, and, or, not. A time without a zone is UTC.' },
   sql: { label: 'SQL', example: 'select status, count(*) from orders group by 1', hint: 'As in ottla sql: the fields of the value, and _key, _partition, _offset, _time, _headers. Times are UTC. Shift+Enter starts a new line.' },
 };
 const FIELDS = [['key', 'Key contains', 'text, or /expression/'], ['value', 'Value contains', 'text, or /expression/'],

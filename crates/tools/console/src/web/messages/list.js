@@ -110,7 +110,11 @@ export class MessageList {
 
   /** Updates the list in place, so that open rows and the focus stay. */
   draw() {
-    const items = [...this.live.map((row) => this.item(row, 'new')), ...this.rows.slice(0, this.visible).map((row) => this.item(row, null))];
+    // The live tail starts early enough to miss nothing, so it can repeat the last rows.
+    const identity = (/** @type {Message} */ row) => `${row.partition} ${row.offset} ${row.timestamp}`;
+    const live = new Set(this.live.map(identity));
+    const rows = this.rows.slice(0, this.visible).filter((row) => !live.has(identity(row)));
+    const items = [...this.live.map((row) => this.item(row, 'new')), ...rows.map((row) => this.item(row, null))];
     updateChildren(this.list, items);
     this.frame.hidden = items.length === 0;
     this.whenEmpty.hidden = items.length > 0;

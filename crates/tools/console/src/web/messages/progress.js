@@ -1,6 +1,6 @@
 // Runs a search or an export in the broker, with a progress bar and a stop button.
 
-import { el, text } from '/assets/dom.js';
+import { el, link, text } from '/assets/dom.js';
 import { readEvents } from '/assets/events.js';
 import { plural, size } from '/assets/format.js';
 import { gaps, notice } from '/assets/parts.js';
@@ -12,12 +12,22 @@ import { gaps, notice } from '/assets/parts.js';
  */
 
 /**
+ * Explains why the newest records of a topic cannot be read yet.
+ * @param {string} topic
+ * @param {number} offsets
+ */
+export function heldBack(topic, offsets) {
+  return [link(`/transactions?${new URLSearchParams({ topic })}`, 'An open transaction'), ` holds back ${plural(offsets, 'more offset')}.`];
+}
+
+/**
  * Starts a search. `receive` gets each update, and the last one is not `running`, however the search ends.
+ * @param {string} topic
  * @param {string} path
  * @param {AbortSignal} leaving Stops the search when the user leaves the page.
  * @param {(update: Update) => string} receive Returns the beginning of the status line.
  */
-export function runSearch(path, leaving, receive) {
+export function runSearch(topic, path, leaving, receive) {
   const controller = new AbortController();
   const stop = () => controller.abort();
   leaving.addEventListener('abort', stop);
@@ -37,8 +47,8 @@ export function runSearch(path, leaving, receive) {
     const percent = `${Math.floor(100 * share)} %`;
     const extent = { running: `Scanned ${scanned}, ${percent}.`, finished: `Scanned ${update.missing.length ? '' : 'all '}${scanned}.`, stopped: `Stopped at ${percent}, after ${scanned}.`, failed: `Failed after ${scanned}.` };
     const isAtLimit = update.state === 'finished' && share < 1;
-    const uncommitted = update.offsets_uncommitted ? ` An open transaction holds back ${plural(update.offsets_uncommitted, 'more offset')}.` : '';
-    status.textContent = `${receive(update)} ${isAtLimit ? `Scanned ${scanned}.` : extent[update.state]}${uncommitted}`;
+    status.replaceChildren(`${receive(update)} ${isAtLimit ? `Scanned ${scanned}.` : extent[update.state]}`);
+    if (update.offsets_uncommitted) status.append(' ', ...heldBack(topic, update.offsets_uncommitted));
     bar.value = share;
     bar.hidden = button.hidden = update.state !== 'running';
     node.dataset.state = update.state;

@@ -22,7 +22,7 @@ const ROWS_AT_ONCE = 100;
  * @param {import('/assets/messages/list.js').MessageList} list
  */
 export function findMessages(plan, path, leaving, list) {
-  const { node } = runSearch(path, leaving, (update) => {
+  const { node } = runSearch(plan.topic, path, leaving, (update) => {
     if (update.messages?.length) list.merge(update.messages, plan.newest_first, plan.limit);
     if (update.state === 'finished' && update.matched === 0) list.setEmpty(empty(update.missing.length ? 'No match in the messages that could be read.' : 'No message matches.'));
     const rest = update.matched > plan.limit ? ` The ${plan.newest_first ? 'newest' : 'oldest'} ${count(plan.limit)} are listed; export to get all.` : '';
@@ -40,7 +40,7 @@ export function findMessages(plan, path, leaving, list) {
 export function runQuery(plan, path, leaving) {
   const result = el('div', { class: 'result' });
   let listed = 0;
-  const { node } = runSearch(path, leaving, (update) => {
+  const { node } = runSearch(plan.topic, path, leaving, (update) => {
     if (update.table) {
       listed = update.table.rows.length;
       result.replaceChildren(listed ? resultTable(plan.topic, update.table) : '');

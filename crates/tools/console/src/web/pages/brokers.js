@@ -23,7 +23,7 @@ export const brokers = {
 
 const BROKERS = [
   { label: 'Broker', by: (row) => row.id, cell: (row) => (row.is_up ? link(address('brokers', row.id), row.id) : row.id) },
-  { label: 'State', by: (row) => String(row.is_up), cell: (row) => (row.is_up ? mark('good', 'up') : mark('bad', 'down')) },
+  { label: 'State', by: (row) => String(row.is_up), cell: (row) => (row.is_up ? mark('good', 'up') : mark('bad', row.is_fenced ? 'down' : 'does not respond')) },
   { label: 'Address', by: (row) => row.address, cell: (row) => text(row.address) },
   { label: 'Rack', by: (row) => row.rack ?? '', cell: (row) => text(row.rack ?? '–') },
   { label: 'Leaders', number: true, by: (row) => row.leads, cell: (row) => count(row.leads) },
@@ -77,7 +77,20 @@ const QUORUM = [
   { label: 'Node', by: (row) => row.id, cell: (row) => row.id },
   { label: 'Role', by: (row) => row.role, cell: (row) => ({ leader: 'active controller', voter: 'controller', observer: 'observer' })[row.role] },
   { label: 'Address', by: (row) => row.address ?? '', cell: (row) => text(row.address ?? '–') },
-  { label: 'State', by: (row) => row.behind_ms, cell: (row) => (row.behind_ms > 30000 ? mark('bad', 'lagging or down') : mark('good', 'up to date')) },
+  { label: 'State', by: (row) => row.silent_ms, cell: replicaState },
   { label: 'Records behind', number: true, by: (row) => row.lag, cell: (row) => count(row.lag) },
-  { label: 'Caught up', number: true, by: (row) => row.behind_ms, cell: (row) => (row.behind_ms === 0 ? 'now' : row.behind_ms > 1e12 ? 'never' : `${duration(row.behind_ms)} ago`) },
+  { label: 'Caught up', number: true, by: (row) => row.behind_ms, cell: caughtUp },
 ];
+
+/** @param {{ is_responding: boolean, behind_ms: number | null }} row */
+function replicaState({ is_responding, behind_ms }) {
+  if (!is_responding) return mark('bad', 'does not respond');
+  return behind_ms === 0 ? mark('good', 'up to date') : mark(behind_ms > 30000 ? 'warning' : 'idle', 'behind');
+}
+
+/** A controller cannot have been caught up after its last response. @param {{ behind_ms: number | null, silent_ms: number | null }} row */
+function caughtUp({ behind_ms, silent_ms }) {
+  if (behind_ms !== null) return behind_ms === 0 ? 'now' : `${duration(behind_ms)} ago`;
+  if (silent_ms === null) return 'not since the last election';
+  return silent_ms < 1000 ? 'not yet' : `≥ ${duration(silent_ms)} ago`;
+}

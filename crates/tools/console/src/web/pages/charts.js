@@ -2,7 +2,7 @@
 
 import { get } from '/assets/api.js';
 import { address, el, text } from '/assets/dom.js';
-import { count, plural, ranges, size } from '/assets/format.js';
+import { clock, count, plural, ranges, size } from '/assets/format.js';
 import { compact, historyCharts } from '/assets/history.js';
 import { inline } from '/assets/messages/details.js';
 import { empty, gaps, mark, notice, table, terminal, topicTabs } from '/assets/parts.js';
@@ -11,6 +11,8 @@ const BARS_MAX = 12;
 /** A partition with this many times the average is marked, unless there are so few records that chance explains it. */
 const SKEWED = 1.5;
 const RECORDS_PER_PARTITION_MIN = 30;
+/** A key with a smaller share of the records is not hot. */
+const SHARE_MIN = 0.001;
 
 export const topicCharts = {
   title: (route) => route.parts[1],
@@ -77,14 +79,15 @@ function hotKeys(topic) {
     el('header', null, el('h2', null, 'Hottest keys'), el('button', { type: 'button', onclick: load }, 'Sample again')), content);
 }
 
-/** @param {{ keys: object[], sampled_records: number, sampled_partitions: number, recent_minutes: number | null, command: string, missing: object[] }} data */
+/** @param {{ keys: { share: number }[], sampled_records: number, sampled_partitions: number, recent_minutes: number | null, command: string, missing: object[] }} data */
 function sample(data) {
   if (data.keys.length === 0) return [gaps(data.missing), empty('There are no records to sample.')];
+  const hot = data.keys.filter((key) => key.share >= SHARE_MIN);
   const basis = data.recent_minutes ? `records of the last ${data.recent_minutes} minutes` : 'records';
   return [
     gaps(data.missing),
-    el('p', { class: 'quiet' }, `Estimated from a sample: ${plural(data.sampled_records, 'record')} near the end of ${plural(data.sampled_partitions, 'partition')}, weighted by each partition’s ${basis}. The command below counts exactly.`),
-    table({}, 'keys', KEYS, data.keys),
+    el('p', { class: 'quiet' }, `Estimated from a sample at ${clock(Date.now())}: ${plural(data.sampled_records, 'record')} near the end of ${plural(data.sampled_partitions, 'partition')}, weighted by each partition’s ${basis}. The command below counts exactly.`),
+    table({}, 'keys', KEYS, hot, { none: `No key stands out: each has less than ${100 * SHARE_MIN} % of the records.` }),
     terminal(data.command),
   ];
 }

@@ -5,7 +5,7 @@ import { lagCurves, spark } from '/assets/chart.js';
 import { address, el, link, text } from '/assets/dom.js';
 import { findingList } from '/assets/findings.js';
 import { count, duration, plural, timeToSecond } from '/assets/format.js';
-import { assigned, empty, groupLink, mark, notice, table, topicLink } from '/assets/parts.js';
+import { assigned, empty, groupLink, mark, noneVisible, notice, table, topicLink } from '/assets/parts.js';
 import { PROBLEMS, behind, problem } from '/assets/pages/topics.js';
 import { ResetForm } from '/assets/pages/reset.js';
 
@@ -15,7 +15,7 @@ export const groups = {
   every: 10,
   draw: (data, { keep }) => [
     table(keep, 'groups', COLUMNS, [...data.groups].sort((a, b) => urgency(a) - urgency(b)), {
-      search: (group) => `${group.id} ${group.topics.join(' ')}`, hint: 'Search groups and topics', none: 'No group has read anything yet.',
+      search: (group) => `${group.id} ${group.topics.join(' ')}`, hint: 'Search groups and topics', none: noneVisible(data, 'groups', 'No group has read anything yet.'),
     }),
     since(data.since),
   ],

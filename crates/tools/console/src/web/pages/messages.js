@@ -6,7 +6,8 @@ import { details, encodingsOf } from '/assets/messages/details.js';
 import { exporter } from '/assets/messages/export.js';
 import { CONDITIONS, searchForm } from '/assets/messages/form.js';
 import { MessageList } from '/assets/messages/list.js';
-import { liveTail } from '/assets/messages/live.js';
+import { LiveTail } from '/assets/messages/live.js';
+import { heldBack } from '/assets/messages/progress.js';
 import { findMessages, runQuery } from '/assets/messages/results.js';
 import { empty, gaps, notice, topicTabs } from '/assets/parts.js';
 
@@ -34,10 +35,10 @@ export const messages = {
     const exports = exporter(data.topic, path, leaving.signal);
     if (query.get('sql')) return [form, el('div', { class: 'toolbar' }, exports.buttons), exports.report, ...runQuery(data, path, leaving.signal)];
     const list = new MessageList(data.topic, query);
-    const live = liveTail(query, leaving.signal, list);
+    const live = new LiveTail(data.tail, query, leaving.signal, list);
     const head = [form, el('div', { class: 'toolbar' }, live.button, exports.buttons, list.fields.button, list.encodingControls()), live.status, exports.report];
     if (isSearch(query)) return [...head, findMessages(data, path, leaving.signal, list), list.node];
-    return [...head, list.node, pages(data, query, list)];
+    return [...head, data.held_back > 0 && notice('warning', heldBack(data.topic, data.held_back), ' Consumers with isolation.level=read_committed wait for it too.'), list.node, pages(data, query, list)];
   },
 };
 
@@ -82,10 +83,11 @@ function pages(first, query, list) {
   return el('div', { class: 'rest' }, button, feedback);
 }
 
-/** @param {{ topic: string, more: string | null, offsets: number, missing: object[] }} page */
+/** @param {{ topic: string, more: string | null, offsets: number, held_back: number, missing: object[] }} page */
 function emptyState(page) {
   if (page.more) return empty('No messages so far, but there is more to read.');
   if (page.missing.length) return empty('There are no messages in the partitions that could be read.');
+  if (page.held_back > 0) return empty('No message from that position on is committed yet.');
   if (page.offsets > 0) return empty('There are no messages from that position on.');
   return empty('The topic is empty. ', el('span', { class: 'writes' }, link(address('topics', page.topic, 'produce'), 'Write a message'), '.'));
 }

@@ -5,7 +5,7 @@ import { problemList } from '/assets/findings.js';
 import { count, duration, plural, size } from '/assets/format.js';
 import { historyCharts } from '/assets/history.js';
 import { groupStatus } from '/assets/pages/groups.js';
-import { gaps, groupLink, mark, table, topicLink } from '/assets/parts.js';
+import { empty, gaps, groupLink, mark, noneVisible, table, topicLink } from '/assets/parts.js';
 
 export const overview = {
   title: () => 'Overview',
@@ -27,7 +27,7 @@ export const overview = {
         fact('Topics', count(data.topics), '/topics'),
         fact('Partitions', count(data.partitions), '/topics'),
         fact('Groups', count(data.lag.groups), '/groups')),
-      ...(data.topics === 0 ? [first()] : [!data.is_restricted && historyCharts(keep, '/history'), largest(data.largest)]),
+      ...(data.topics === 0 ? [data.is_subject_to_acls ? empty(noneVisible(data, 'topics', '')) : first()] : [!data.is_restricted && historyCharts(keep, '/history'), largest(data.largest)]),
     ];
   },
 };

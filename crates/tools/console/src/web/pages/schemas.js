@@ -3,7 +3,7 @@
 import { change } from '/assets/change.js';
 import { address, el, link, text } from '/assets/dom.js';
 import { count, plural } from '/assets/format.js';
-import { field, mark, notice, table, topicTabs } from '/assets/parts.js';
+import { field, mark, noneVisible, notice, table, topicTabs } from '/assets/parts.js';
 
 const LEVELS = [
   ['BACKWARD', 'a new version can read the previous one'],
@@ -27,11 +27,11 @@ export const subjects = {
       event.preventDefault();
       route.go(search.value ? `/schemas?${new URLSearchParams({ search: search.value })}` : '/schemas');
     };
-    const none = route.query.get('search') ? 'No subject matches.' : 'There are no schemas yet. Serializers register them, and so does “ottla schema register”.';
+    const none = route.query.get('search') ? 'No subject matches.' : `${noneVisible(data, 'schemas', 'There are no schemas yet.')} Serializers register them, and so does “ottla schema register”.`;
     return [
       el('form', { class: 'panel row', onsubmit: submit }, field('Subject contains', search), el('button', { class: 'main' }, 'Search')),
       ...subjectTable(data, route, none),
-      levelForm(null, data.compatibility),
+      (route.keep.level ??= levelForm(null, data.compatibility, route)),
     ];
   },
 };
@@ -75,7 +75,8 @@ export const subject = {
     versionForm(data, route),
     ...definition(data),
     data.diff && comparison(data),
-    levelForm(route.parts[1], data.compatibility),
+    data.compatibility && el('p', { id: 'level' }, 'New versions must meet ', el('strong', null, text(data.compatibility)), data.is_inherited ? ', which this subject inherits.' : ', which is set for this subject.'),
+    (route.keep.level ??= levelForm(route.parts[1], data.is_inherited ? '' : data.compatibility, route)),
   ],
 };
 
@@ -119,12 +120,12 @@ function comparison({ against, compatibility, diff, verdict }) {
     diff.omitted_lines > 0 && el('p', { class: 'quiet' }, `${plural(diff.omitted_lines, 'more line')} not shown. “ottla schema diff” prints them all.`));
 }
 
-// Without a subject, the form sets the global level. A user who may not read the level gets no form.
-function levelForm(name, current) {
+// Without a subject, the form sets the global level. An empty level is inherited. A user who may not read the level gets no form.
+function levelForm(name, current, route) {
   if (current === undefined) return null;
   const level = el('select', { name: 'level' },
     LEVELS.map(([value, meaning]) => el('option', { value, selected: value === current }, `${value}: ${meaning}`)),
-    name !== null && el('option', { value: '' }, 'Inherit: remove all settings of this subject'));
+    name !== null && el('option', { value: '', selected: current === '' }, 'Inherit: remove all settings of this subject'));
   return change({
     title: name === null ? 'Default compatibility level' : 'Compatibility level',
     label: 'Set',
@@ -132,6 +133,9 @@ function levelForm(name, current) {
     fields: field('New versions must meet', level),
     path: '/schema-compatibility',
     request: () => ({ subject: name, level: level.value || null }),
-    done: (response) => (response.level ? `The level is now ${response.level}.` : 'The subject now inherits its settings.'),
+    done(response) {
+      route.reload();
+      return response.level ? `The level is now ${response.level}.` : 'The subject now inherits its settings.';
+    },
   });
 }

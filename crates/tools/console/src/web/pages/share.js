@@ -3,14 +3,14 @@
 import { deleteGroupButton, redriveForm } from '/assets/changes/groups.js';
 import { el, text } from '/assets/dom.js';
 import { count, plural } from '/assets/format.js';
-import { assigned, empty, mark, table } from '/assets/parts.js';
+import { assigned, empty, mark, noneVisible, table } from '/assets/parts.js';
 
 export const shareGroups = {
   title: () => 'Share groups',
   api: () => '/share-groups',
   every: 10,
   draw(data, { keep, reload }) {
-    if (!data.share_groups.length) return empty('There are no share groups. A share group consumes a topic as a queue, and can have more members than partitions.');
+    if (!data.share_groups.length) return empty(noneVisible(data, 'share groups', 'There are no share groups.'), ' A share group consumes a topic as a queue, and can have more members than partitions.');
     return data.share_groups.map((group, index) => el('section', null,
       el('h2', null, text(group.id), ' ', group.members.length ? mark('good', plural(group.members.length, 'member')) : mark('idle', 'no members')),
       table(keep, `positions-${index}`, POSITIONS, group.positions, { none: 'It has read nothing yet.' }),

@@ -3,7 +3,7 @@
 import { editableConfigs } from '/assets/changes/settings.js';
 import { address, el, link, text } from '/assets/dom.js';
 import { count, duration, plural, size } from '/assets/format.js';
-import { empty, field, groupLink, mark, table, topicLink, topicTabs } from '/assets/parts.js';
+import { empty, field, groupLink, mark, noneVisible, table, topicLink, topicTabs } from '/assets/parts.js';
 import { Submission } from '/assets/submission.js';
 
 export const topics = {
@@ -16,11 +16,11 @@ export const topics = {
     const shown = keep.internal ? data.topics : data.topics.filter((topic) => !topic.is_internal);
     const box = el('input', { type: 'checkbox', checked: keep.internal, onchange: (event) => { keep.internal = event.target.checked; route.reload(); } });
     return [
-      el('div', { class: 'topic-list' }, table(keep, 'topics', COLUMNS, shown, { search: (topic) => topic.name, hint: 'Search topics', none: 'There are no topics yet.' })),
+      el('div', { class: 'topic-list' }, table(keep, 'topics', COLUMNS, shown, { search: (topic) => topic.name, hint: 'Search topics', none: noneVisible(data, 'topics', 'There are no topics yet.') })),
       shown.length > 0 && el('p', { class: 'note' }, 'Size counts one replica of each partition. Disk counts all replicas.'),
       internal.length > 0 && el('label', { class: 'check' }, box, ` Show ${plural(internal.length, 'internal topic')}`),
       el('p', null, link('/deleted-topics', 'Recently deleted topics')),
-      (keep.create ??= create(route, shown.length === 0)),
+      (keep.create ??= create(route, shown.length === 0 && !data.is_subject_to_acls)),
     ];
   },
 };
@@ -81,12 +81,13 @@ function amount({ lag, behind_ms }) {
 function create(route, isFirst) {
   const name = el('input', { required: true, maxlength: 249, pattern: '[a-zA-Z0-9._\\-]+', title: 'letters, digits, dots, underscores and dashes' });
   const partitions = el('input', { type: 'number', min: 1, max: 10000, placeholder: 'default' });
+  const retention = el('input', { id: 'retention', placeholder: 'default', autocomplete: 'off', autocapitalize: 'off' });
   const submit = (event) => {
     event.preventDefault();
-    const topic = { name: name.value, partitions: partitions.value === '' ? null : Number(partitions.value) };
+    const topic = { name: name.value, partitions: partitions.value === '' ? null : Number(partitions.value), retention: retention.value.trim() || null };
     submission.apply('/topics', topic, (created) => route.go(address('topics', created.name, 'produce')), { uncertain: 'The topic may have been created. The list shows it if so.' });
   };
-  const form = el('form', { class: 'row', onsubmit: submit }, field('Name', name), field('Partitions', partitions), el('button', { class: 'main' }, 'Create'));
+  const form = el('form', { class: 'row', onsubmit: submit }, field('Name', name), field('Partitions', partitions), field('Retention: 7d, or -1 for no limit', retention), el('button', { class: 'main' }, 'Create'));
   const submission = new Submission(form);
   return el('details', { class: 'panel writes', open: isFirst }, el('summary', null, 'Create a topic'), form, submission.feedback);
 }
@@ -103,7 +104,7 @@ export const topic = {
   draw: (data, { keep }) => [
     el('p', { class: 'quiet' }, data.records !== null && `${plural(data.records, 'record')} · `, data.leader_bytes !== null && `${size(data.leader_bytes)} · `, data.bytes !== null && `${size(data.bytes)} in all replicas · `, data.tenant && ['Tenant ', el('a', { href: '/teams' }, text(data.tenant)), ' · '], `Id ${data.id}`),
     ...data.tables.flatMap(iceberg),
-    table(keep, 'partitions', PARTITIONS, data.partition_list),
+    table(keep, 'partitions', PARTITIONS, data.partition_list.map((row) => ({ ...row, silent: row.isr.filter((id) => data.unresponsive.includes(id)) }))),
   ],
 };
 
@@ -123,11 +124,17 @@ function records({ start, end }) {
   return start === null || end === null ? null : Math.max(0, end - start);
 }
 
+/** Only the active controller removes a broker from the in-sync replicas. @param {{ isr: number[], replicas: number[], silent: number[] }} row */
+function inSync({ isr, replicas, silent }) {
+  if (silent.length) return mark('warning', `no response from ${silent.join(', ')}`);
+  return isr.length < replicas.length ? mark('warning', `${isr.join(', ')} of ${replicas.join(', ')}`) : mark('good', 'all');
+}
+
 const PARTITIONS = [
   { label: 'Partition', by: (row) => row.partition, cell: (row) => row.partition },
-  { label: 'Leader', by: (row) => row.leader, cell: (row) => (row.leader === null ? mark('bad', 'none') : row.leader) },
+  { label: 'Leader', by: (row) => row.leader, cell: (row) => (row.leader === null ? mark('bad', 'none') : row.silent.includes(row.leader) ? mark('bad', `${row.leader} does not respond`) : row.leader) },
   { label: 'Replicas', cell: (row) => row.replicas.join(', ') },
-  { label: 'In sync', cell: (row) => (row.isr.length < row.replicas.length ? mark('warning', `${row.isr.join(', ')} of ${row.replicas.join(', ')}`) : mark('good', 'all')) },
+  { label: 'In sync', cell: inSync },
   { label: 'First offset', number: true, by: (row) => row.start, cell: (row) => count(row.start) },
   { label: 'Next offset', number: true, by: (row) => row.end, cell: (row) => count(row.end) },
   { label: 'Records', number: true, by: records, cell: (row) => count(records(row)) },
@@ -139,7 +146,7 @@ export const topicGroups = {
   api: (route) => address('topics', route.parts[1], 'groups'),
   every: 10,
   draw(data, { keep }) {
-    if (!data.groups.length) return empty('No group has read this topic. The Clients tab also shows consumers without a group.');
+    if (!data.groups.length) return empty(noneVisible(data, 'groups of this topic', 'No group has read this topic.'), ' The Clients tab also shows consumers without a group.');
     const rows = data.groups.flatMap((group) => group.positions.map((position) => ({ ...position, group: group.group, state: group.state })));
     const cut = data.total > data.groups.length && el('p', { class: 'quiet' }, `The ${count(data.groups.length)} of ${count(data.total)} groups that have findings, members or the most lag.`);
     return [table(keep, 'readers', [

@@ -3,18 +3,23 @@
 import { abortButton } from '/assets/changes/groups.js';
 import { el, text } from '/assets/dom.js';
 import { duration } from '/assets/format.js';
-import { assigned, empty, mark, table } from '/assets/parts.js';
+import { assigned, empty, mark, noneVisible, table } from '/assets/parts.js';
+
+/** Every open transaction delays consumers. After this time, they notice. */
+const BLOCKING_MS = 5000;
 
 export const transactions = {
   title: () => 'Open transactions',
   api: () => '/transactions',
   every: 5,
-  draw(data, { keep, reload }) {
+  draw(data, { keep, query, reload }) {
     const action = { label: 'Action', writes: true, cell: (row) => row.state === 'Ongoing' && abortButton(row.id, reload) };
-    if (!data.transactions.length) return empty('No transaction is open.');
+    if (!data.transactions.length) return empty(noneVisible(data, 'open transactions', 'No transaction is open.'));
     return [
       el('p', null, 'Consumers with isolation.level=read_committed wait for the oldest open transaction of each partition.'),
-      table(keep, 'transactions', [...COLUMNS, action], data.transactions, { search: (row) => row.id, hint: 'Search transactional ids' }),
+      table(keep, 'transactions', [...COLUMNS, action], data.transactions, {
+        search: (row) => [row.id, ...row.topics.map(({ topic }) => topic)].join(' '), initialSearch: query.get('topic'), hint: 'Search transactional ids and topics',
+      }),
     ];
   },
 };
@@ -31,5 +36,5 @@ const COLUMNS = [
 function state(row) {
   if (row.state === 'PrepareCommit') return mark('idle', 'committing');
   if (row.state === 'PrepareAbort') return mark('idle', 'aborting');
-  return row.age_ms > row.timeout_ms / 2 ? mark('warning', 'long-running') : mark('good', 'open');
+  return row.age_ms > BLOCKING_MS ? mark('warning', 'open, blocks consumers') : mark('idle', 'open');
 }
