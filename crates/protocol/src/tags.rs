@@ -16,7 +16,7 @@ use std::marker::PhantomData;
 
 use bytes::Bytes;
 use model::{BrokerId, Millis, Offset, Uuid};
-pub use value::TagValue;
+pub use value::{RetentionForecast, TagValue};
 
 use crate::damaged_records::DamagedRanges;
 use crate::deleted_topics::DeletedTopics;
@@ -118,6 +118,13 @@ tags! {
         /// The end of the follower's fsynced log.
         DURABLE_END = 20_001: Offset;
     }
+    "a partition of a ListOffsets request" {
+        /// Values of `retention.ms` and `retention.bytes`, for which the response has a [`RETENTION_FORECAST`].
+        RETENTION_LIMITS = 20_000: (i64, i64);
+    }
+    "a partition of a ListOffsets response" {
+        RETENTION_FORECAST = 20_000: RetentionForecast;
+    }
     "ApiVersions" {
         /// A console's ticket in the request, and empty in the response if it was accepted.
         TICKET = 20_000: Bytes;
@@ -205,6 +212,8 @@ tags! {
     "the principal of an Envelope, the user of a forwarded registry call, and DelegationTokenRecord" {
         /// The names of the principal's or the token owner's groups, as a JSON array.
         GROUPS = 20_000: Bytes;
+        /// Whether the principal, or the token's requester, authenticated with a SCRAM password.
+        SCRAM_AUTHENTICATED = 20_001: bool;
     }
     "an Envelope response" {
         /// The metadata offset that the controller had applied.

@@ -6,6 +6,7 @@ mod fetch_session;
 mod handlers;
 mod postponed;
 mod replica_fetchers;
+mod retention_forecast;
 
 use std::sync::Arc;
 

@@ -4,6 +4,7 @@
 //! and wakes the partition's watchers when more has arrived. This module adds the operations that wait.
 
 use std::fmt;
+use std::ops::Range;
 use std::sync::{Arc, OnceLock};
 
 use futures_util::future::BoxFuture;
@@ -12,7 +13,7 @@ use model::{ApiError, ErrorCode, LeaderEpoch, Offset};
 use network::file_work;
 use replication::{FetchIsolation, Partition, PartitionError};
 use storage::TimestampOffset;
-use storage::log::TimeLookup;
+use storage::log::{SegmentExtent, TimeLookup};
 
 use crate::clock;
 
@@ -33,6 +34,9 @@ pub trait RemoteTier: fmt::Debug + Send + Sync {
         &'a self,
         partition: &'a Partition,
     ) -> BoxFuture<'a, Result<Option<(LeaderEpoch, Offset)>, ApiError>>;
+
+    /// Returns the remote segments that overlap `offsets`, or `None` if they are not known yet.
+    fn segments(&self, partition: &Partition, offsets: Range<Offset>) -> Option<Vec<SegmentExtent>>;
 
     /// Fails if the topic still has segments from an earlier time when its remote storage was enabled.
     fn check_can_enable<'a>(&'a self, topic: &'a TopicImage) -> BoxFuture<'a, Result<(), ApiError>>;

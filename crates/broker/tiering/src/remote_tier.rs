@@ -1,12 +1,15 @@
 //! The node's access to remote storage for lookups that wait.
 
+use std::ops::Range;
+
 use futures_util::future::BoxFuture;
 use metadata::TopicImage;
-use model::{ApiError, ErrorCode, LeaderEpoch, Offset};
+use model::{ApiError, ErrorCode, LeaderEpoch, Millis, Offset};
 use node::reader::RemoteTier;
 use remote_store::{RemoteError, RemotePartition};
 use replication::Partition;
 use storage::TimestampOffset;
+use storage::log::SegmentExtent;
 
 use crate::{Tiering, id_of, key_of};
 
@@ -36,6 +39,20 @@ impl RemoteTier for Tiering {
                 Err(ErrorCode::OffsetNotAvailable.into())
             }
         })
+    }
+
+    fn segments(&self, partition: &Partition, offsets: Range<Offset>) -> Option<Vec<SegmentExtent>> {
+        let (_, epochs) = partition.local_start()?;
+        let log = self.remote_state.log(key_of(partition), &epochs);
+        log.holding(offsets.start)?;
+        let pieces =
+            log.pieces().iter().filter(|piece| piece.end > offsets.start && piece.start < offsets.end);
+        let extents = pieces.map(|piece| SegmentExtent {
+            end_offset: piece.end,
+            size_bytes: piece.size_bytes(),
+            last_written: Millis(piece.segment.max_timestamp),
+        });
+        Some(extents.collect())
     }
 
     fn check_can_enable<'a>(&'a self, topic: &'a TopicImage) -> BoxFuture<'a, Result<(), ApiError>> {

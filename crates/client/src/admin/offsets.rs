@@ -1,9 +1,12 @@
 //! ListOffsets: start offsets, end offsets and lookups by timestamp.
 
+use std::collections::HashMap;
+
 use protocol::messages::list_offsets::{
     ListOffsetsPartition, ListOffsetsPartitionResponse, ListOffsetsRequest, ListOffsetsResponse,
     ListOffsetsTopic,
 };
+use protocol::tags::{self, RetentionForecast};
 
 use super::Wait;
 use super::fan_out::{AtLeaders as _, Entries, by_topic};
@@ -120,6 +123,53 @@ pub fn request<'a>(lookups: impl IntoIterator<Item = (&'a str, i32, i64)>) -> Li
     };
     let topics = by_topic(partitions).into_iter().map(topic).collect();
     ListOffsetsRequest { replica_id: -1, topics, ..ListOffsetsRequest::default() }
+}
+
+/// A partition, and the values of `retention.ms` and `retention.bytes` for which a forecast is wanted.
+pub type RetentionLimits = (Wanted, (i64, i64));
+
+/// Like [`list_with`], and asks each leader what the limits would delete. Only Ottla's brokers tell.
+pub async fn list_with_forecasts(
+    cluster: &Cluster,
+    wanted: &[RetentionLimits],
+    wait: Wait,
+) -> Vec<Result<(Listed, Option<RetentionForecast>), ClientError>> {
+    ForecastQuery.ask_with(cluster, wanted, wait).await
+}
+
+struct ForecastQuery;
+
+impl super::fan_out::AtLeaders for ForecastQuery {
+    type Item = RetentionLimits;
+    type Request = ListOffsetsRequest;
+    type Entry = ListOffsetsPartitionResponse;
+    type Answer = (Listed, Option<RetentionForecast>);
+
+    fn partition((item, _): &RetentionLimits) -> (&str, i32) {
+        OffsetQuery::partition(item)
+    }
+
+    fn request(&self, items: &[&RetentionLimits]) -> ListOffsetsRequest {
+        let wanted: Vec<&Wanted> = items.iter().map(|(item, _)| item).collect();
+        let mut request = OffsetQuery { committed_only: false }.request(&wanted);
+        let limits: HashMap<_, _> = items.iter().map(|item| (Self::partition(item), item.1)).collect();
+        for topic in &mut request.topics {
+            for partition in &mut topic.partitions {
+                if let Some(limits) = limits.get(&(&*topic.name, partition.partition_index)) {
+                    partition.unknown_tags.set(tags::RETENTION_LIMITS, limits);
+                }
+            }
+        }
+        request
+    }
+
+    fn entries<'a>(response: &'a ListOffsetsResponse, _: &[&'a RetentionLimits]) -> Entries<'a, Self::Entry> {
+        OffsetQuery::entries(response, &[])
+    }
+
+    fn answer(found: &Self::Entry, (item, _): &RetentionLimits) -> Result<Self::Answer, ClientError> {
+        Ok((OffsetQuery::answer(found, item)?, found.unknown_tags.read(tags::RETENTION_FORECAST)))
+    }
 }
 
 struct OffsetQuery {

@@ -62,6 +62,29 @@ impl<A: TagValue, B: TagValue> TagValue for (A, B) {
     }
 }
 
+/// What would remain of a partition after a retention check with other limits.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct RetentionForecast {
+    pub log_start_offset: Offset,
+    /// Size of the remaining segments, local and remote.
+    pub kept_bytes: u64,
+    /// The largest timestamp of the first remaining segment, from which its age counts. −1 if none remains.
+    pub first_written: Millis,
+    /// The largest timestamp of all remaining segments.
+    pub last_written: Millis,
+}
+
+impl TagValue for RetentionForecast {
+    fn put(&self, out: &mut Vec<u8>) {
+        ((self.log_start_offset, self.kept_bytes), (self.first_written, self.last_written)).put(out);
+    }
+
+    fn take(input: &mut &[u8]) -> Option<Self> {
+        let ((log_start_offset, kept_bytes), (first_written, last_written)) = TagValue::take(input)?;
+        Some(Self { log_start_offset, kept_bytes, first_written, last_written })
+    }
+}
+
 /// Implements [`TagValue`] for types of a fixed size, given their conversions to and from a byte array.
 macro_rules! fixed_size {
     ($($type:ty: $to_bytes:expr, $from_bytes:expr;)*) => {$(

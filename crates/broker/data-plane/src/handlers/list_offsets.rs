@@ -10,6 +10,8 @@
 //! times. Here the list has the exact offset, and then the log start offset.
 //!
 //! The maximum timestamp covers only the records on the broker's disk, as in Apache Kafka.
+//!
+//! A private tagged field asks what other retention limits would delete.
 
 use std::collections::{BTreeSet, HashMap};
 use std::ops::RangeInclusive;
@@ -24,18 +26,19 @@ use node::clock;
 use node::context::RequestContext;
 use node::reader::LookupError;
 use node::responses::entries::retain_first;
-use protocol::Str;
 use protocol::legacy::{MAX_NUM_OFFSETS, OLD_STYLE_OFFSETS};
 use protocol::messages::list_offsets::{
     ListOffsetsPartition, ListOffsetsPartitionResponse, ListOffsetsRequest, ListOffsetsResponse,
     ListOffsetsTopic, ListOffsetsTopicResponse,
 };
+use protocol::{Str, tags};
 use replication::{FetchIsolation, Partition, PartitionError};
 use security::acl::{Operation, ResourceType};
 use storage::log::{TimeLookup, TimestampOffset};
 use tokio::time::{Instant, timeout_at};
 
 use super::fetch::is_isolation_level;
+use crate::retention_forecast;
 
 pub(super) const VERSIONS: RangeInclusive<i16> = 0..=11;
 
@@ -181,7 +184,13 @@ fn answer(
                     let remote = remote.get(&(topic.name.clone(), requested.partition_index));
                     let look_up =
                         if context.api_version == OLD_STYLE_OFFSETS.version { look_up_list } else { look_up };
-                    look_up(context, &partition, requested, isolation, remote)
+                    let mut found = look_up(context, &partition, requested, isolation, remote);
+                    if let Some(limits) = requested.unknown_tags.read(tags::RETENTION_LIMITS)
+                        && let Some(forecast) = retention_forecast::of(&context.node, &partition, limits)
+                    {
+                        found.unknown_tags.set(tags::RETENTION_FORECAST, &forecast);
+                    }
+                    found
                 }
                 None => refused(requested, ErrorCode::UnknownTopicOrPartition),
             }

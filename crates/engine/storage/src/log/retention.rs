@@ -56,6 +56,15 @@ pub struct PendingDeletion {
     pub delay_ms: i64,
 }
 
+/// The facts about a segment that decide when retention deletes it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct SegmentExtent {
+    pub end_offset: Offset,
+    pub size_bytes: u64,
+    /// The time from which `retention.ms` counts.
+    pub last_written: Millis,
+}
+
 /// Retention limits; -1 means no limit.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Limits {
@@ -126,6 +135,24 @@ impl Log {
             self.roll(self.log_end_offset, now)?;
         }
         Ok(expired)
+    }
+
+    /// Returns the next few dozen segments that end after `offset`.
+    ///
+    /// # Errors
+    /// `Io`, `Corrupt`.
+    pub fn segments_after(&mut self, offset: Offset) -> Result<Vec<SegmentExtent>, StorageError> {
+        let mut extents = Vec::new();
+        let Some(stored) = &mut self.stored else { return Ok(extents) };
+        let first = stored.segment_of(offset.max(self.log_start_offset));
+        for index in (first..stored.segments.len()).take(SEGMENTS_PER_STEP) {
+            let end_offset = stored.end_of(index, self.log_end_offset);
+            if let Some(segment) = stored.segments.get_mut(index).filter(|_| end_offset > offset) {
+                let last_written = segment.last_written()?;
+                extents.push(SegmentExtent { end_offset, size_bytes: segment.size, last_written });
+            }
+        }
+        Ok(extents)
     }
 
     /// Returns whether the active segment has batches, and all are deleted. Only a sealed segment can be removed.
