@@ -86,7 +86,7 @@ fn a_changed_or_deleted_scram_password_stops_working() {
     wait::until("the user exists", || status("alice:first") == 200);
     assert_eq!((status("alice:first"), status("alice:second")), (200, 401));
 
-    broker.ottla(&["user", "create", "alice"]).stdin("second\n").succeeds();
+    broker.ottla(&["user", "passwd", "alice"]).stdin("second\n").succeeds();
     wait::until("the password has changed", || status("alice:second") == 200);
     assert_eq!(status("alice:first"), 401);
 

@@ -8,6 +8,7 @@ mod identity_provider;
 mod kerberos;
 mod raw;
 mod renewal;
+mod revocation;
 mod tls;
 mod tokens;
 

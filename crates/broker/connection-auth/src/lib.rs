@@ -36,6 +36,7 @@ use network::connection::{Reply, Service};
 use network::counters::requests::RequestStamp;
 use network::frame::FrameLens;
 use network::kerberos::Acceptor;
+use network::limits::{ConnectionEntry, ConnectionSlot};
 use network::response::Response;
 use network::unauthenticated::UnauthenticatedGuard;
 use node::clock;
@@ -46,6 +47,7 @@ use protocol::messages::api_versions::ApiVersionsRequest;
 use protocol::messages::sasl_authenticate::{SaslAuthenticateRequest, SaslAuthenticateResponse};
 use protocol::messages::sasl_handshake::{SaslHandshakeRequest, SaslHandshakeResponse};
 use protocol::{ApiKey, RequestPrefix};
+use security::scram::ScramName;
 use security::{Mechanism, Principal};
 use tokio::time::Instant;
 
@@ -91,6 +93,9 @@ struct SaslService<S> {
     /// Shared with the future of the current SASL step. Both run in the connection's task, so the lock is
     /// never contended.
     authentication: Arc<Mutex<Authentication>>,
+    entry: Arc<ConnectionEntry>,
+    /// Whether the request in progress may delete the client's own user. The client still gets that response.
+    alters_users: bool,
 }
 
 /// The authentication state of one connection.
@@ -129,7 +134,13 @@ enum TokenFraming {
 }
 
 impl<S: Identified> SaslService<S> {
-    fn new(inner: S, sasl_state: Arc<SaslState>, peer: SocketAddr, newcomer: UnauthenticatedGuard) -> Self {
+    fn new(
+        inner: S,
+        sasl_state: Arc<SaslState>,
+        peer: SocketAddr,
+        newcomer: UnauthenticatedGuard,
+        slot: &ConnectionSlot,
+    ) -> Self {
         let authentication = Authentication {
             sasl_state,
             client: Client::new(peer),
@@ -138,7 +149,12 @@ impl<S: Identified> SaslService<S> {
             reauthenticated_at: None,
             newcomer: Some(newcomer),
         };
-        Self { inner, authentication: Arc::new(Mutex::new(authentication)) }
+        Self {
+            inner,
+            authentication: Arc::new(Mutex::new(authentication)),
+            entry: Arc::clone(slot.entry()),
+            alters_users: false,
+        }
     }
 
     fn token(&self, mut running: SaslExchange, frame: Bytes) -> Reply {
@@ -150,6 +166,11 @@ impl<S: Identified> SaslService<S> {
                 return authentication.refuse(None);
             }
         };
+        if let Mechanism::Scram(_) = running.mechanism
+            && let Some(name) = ScramName::claimed_by(&token)
+        {
+            self.entry.authenticates_as(name);
+        }
         let sasl_state = Arc::clone(&authentication.sasl_state);
         let authentication = Arc::clone(&self.authentication);
         Reply::Deferred(Box::pin(async move {
@@ -246,7 +267,8 @@ impl Authentication {
         mechanism: Mechanism,
         ends_s: Option<i64>,
     ) -> Result<Duration, String> {
-        let principal = Arc::new(principal);
+        let is_scram = matches!(mechanism, Mechanism::Scram(_)) && !principal.token_authenticated;
+        let principal = Arc::new(Principal { scram_authenticated: Some(is_scram), ..principal });
         if let Some(before) = self.session.as_ref().filter(|session| session.principal != principal) {
             let dotted = |principal: &Principal| format!("{}.{}", principal.kind, principal.name);
             return Err(format!(
@@ -312,6 +334,9 @@ impl<S: Identified> Service for SaslService<S> {
     }
 
     fn call(&mut self, frame: Bytes) -> Reply {
+        if self.entry.is_revoked() {
+            return Reply::CloseQuietly("the user or the delegation token was deleted".to_owned());
+        }
         let mut authentication = self.authentication.lock();
         if let Some(running) =
             authentication.running.take().or_else(|| authentication.implicit_kerberos(&frame))
@@ -339,6 +364,10 @@ impl<S: Identified> Service for SaslService<S> {
                 if !std::mem::replace(&mut session.is_announced, true) {
                     self.inner.identify(&session.principal);
                 }
+                if api == Some(ApiKey::AlterUserScramCredentials) {
+                    self.alters_users = true;
+                    self.entry.postpone_revocation();
+                }
                 self.inner.call(frame)
             }
             None if api == Some(ApiKey::ApiVersions) => {
@@ -359,6 +388,9 @@ impl<S: Identified> Service for SaslService<S> {
     }
 
     fn answered(&mut self, stamp: Option<&RequestStamp>, len: usize) {
+        if std::mem::take(&mut self.alters_users) {
+            self.entry.resume_revocation();
+        }
         self.inner.answered(stamp, len);
     }
 

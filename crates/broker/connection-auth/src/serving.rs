@@ -193,7 +193,7 @@ async fn serve_within(
 ) {
     let is_tls = match (&gate.sasl_state, &gate.tls) {
         (Some(sasl_state), _) => {
-            let service = SaslService::new(service, Arc::clone(sasl_state), peer, newcomer);
+            let service = SaslService::new(service, Arc::clone(sasl_state), peer, newcomer, &slot);
             connection::serve(stream, peer, slot, shutdown, service).await
         }
         (None, tls) => {

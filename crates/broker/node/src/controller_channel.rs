@@ -311,6 +311,9 @@ pub fn principal_data(principal: &Principal) -> Option<Bytes> {
     if let Some(groups) = principal.encode_groups() {
         data.unknown_tags.set(tags::GROUPS, &groups);
     }
+    if let Some(is_scram) = principal.scram_authenticated {
+        data.unknown_tags.set(tags::SCRAM_AUTHENTICATED, &is_scram);
+    }
     let mut bytes = BytesMut::new();
     bytes.put_i16(i16::from(!principal.groups.is_empty()));
     bytes.extend_from_slice(&data.to_bytes(0).ok()?);

@@ -84,6 +84,11 @@ impl BrokerPublisher {
     }
 
     fn apply(&self, before: &MetadataImage, image: &Arc<MetadataImage>, delta: &MetadataDelta) {
+        if !delta.revoked.is_empty()
+            && let connections @ 1.. = self.connections.revoke(&delta.revoked)
+        {
+            tracing::info!(connections, "closing the connections of deleted users and delegation tokens");
+        }
         topic_events::log(before, image, delta);
         let may_return = |topic: &&Arc<TopicImage>| image.deleted_topic(topic.id).is_some();
         let kept = delta.topics_deleted.iter().filter(may_return);

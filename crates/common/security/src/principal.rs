@@ -19,6 +19,9 @@ pub struct Principal {
     /// Whether the client authenticated with a delegation token, in which case it may not obtain further
     /// tokens. Ignored in comparisons.
     pub token_authenticated: bool,
+    /// Whether the client authenticated with a SCRAM password, so that its delegation tokens end with that user. `None` if the
+    /// information comes from an older release. Ignored in comparisons.
+    pub scram_authenticated: Option<bool>,
     /// The groups that the client's token lists, sorted. Ignored in comparisons, so equal principals can have different permissions.
     pub groups: Arc<[Principal]>,
 }
@@ -42,6 +45,7 @@ impl Principal {
             kind: Arc::from(kind),
             name: Arc::from(name),
             token_authenticated: false,
+            scram_authenticated: Some(false),
             groups: Arc::default(),
         }
     }
@@ -54,6 +58,7 @@ impl Principal {
             kind: Arc::clone(&kind),
             name: name.into(),
             token_authenticated: false,
+            scram_authenticated: Some(false),
             groups: Arc::default(),
         };
         let sorted: BTreeSet<&str> = names.iter().map(AsRef::as_ref).collect();

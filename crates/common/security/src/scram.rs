@@ -15,7 +15,7 @@ mod server;
 mod token;
 
 pub use client::{ScramClient, ScramClientError};
-pub use server::{ScramServer, ScramUser};
+pub use server::{ScramName, ScramServer, ScramUser};
 pub use token::TokenSecret;
 
 use bytes::Bytes;

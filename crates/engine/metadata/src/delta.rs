@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use model::BrokerId;
+use security::scram::ScramName;
 
 use crate::image::MetadataImage;
 use crate::image::node_state::holds_node_states;
@@ -29,6 +30,8 @@ pub struct MetadataDelta {
     pub acls_changed: bool,
     pub scram_credentials_changed: bool,
     pub delegation_tokens_changed: bool,
+    /// Users whose last SCRAM credential was removed, and delegation tokens that were removed.
+    pub revoked: BTreeSet<ScramName>,
     pub features_changed: bool,
     /// The delta compares two images instead of replaying records. What the newer image lacks may have been deleted, or may never have
     /// existed in its history.

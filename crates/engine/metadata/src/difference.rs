@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use rpds::RedBlackTreeMapSync;
+use security::scram::ScramName;
 
 use crate::delta::{MetadataDelta, TopicDelta};
 use crate::image::MetadataImage;
@@ -21,6 +22,7 @@ impl MetadataImage {
             acls_changed: older.acls != self.acls,
             scram_credentials_changed: older.scram_credentials != self.scram_credentials,
             delegation_tokens_changed: older.delegation_tokens != self.delegation_tokens,
+            revoked: self.revoked_since(older),
             features_changed: older.features != self.features,
             is_from_snapshot: true,
             ..MetadataDelta::default()
@@ -40,6 +42,17 @@ impl MetadataImage {
             }
         }
         delta
+    }
+
+    /// A user who has kept no credential counts as revoked, because a snapshot does not tell a new password from a user
+    /// that was deleted and created again.
+    fn revoked_since(&self, older: &Self) -> BTreeSet<ScramName> {
+        let has_kept_none = |user: &&Arc<str>| {
+            older.scram_credentials_of(user).all(|(id, it)| self.scram_credential(user, id) != Some(it))
+        };
+        let users = older.scram_credentials.keys().map(|(user, _)| user).filter(has_kept_none);
+        let tokens = older.delegation_tokens.keys().filter(|id| self.delegation_token(id).is_none());
+        users.cloned().map(ScramName::User).chain(tokens.cloned().map(ScramName::DelegationToken)).collect()
     }
 }
 
@@ -88,6 +101,32 @@ mod tests {
 
     fn broker(broker_id: i32) -> MetadataRecord {
         RegisterBrokerRecord { broker_id, ..Default::default() }.into()
+    }
+
+    #[test]
+    fn user_is_revoked_with_the_last_credential() {
+        use protocol::records::metadata::remove_user_scram_credential_record::RemoveUserScramCredentialRecord;
+        use protocol::records::metadata::user_scram_credential_record::UserScramCredentialRecord;
+        let set = |mechanism, iterations| -> MetadataRecord {
+            UserScramCredentialRecord { name: "a".into(), mechanism, iterations, ..Default::default() }.into()
+        };
+        let remove = |mechanism| -> MetadataRecord {
+            RemoveUserScramCredentialRecord { name: "a".into(), mechanism, ..Default::default() }.into()
+        };
+        let mut image = MetadataImage::default();
+        for (records, by_records, by_snapshot) in [
+            (vec![set(1, 1), set(2, 1)], false, false),
+            (vec![remove(1)], false, false),
+            (vec![set(2, 2)], false, true),
+            (vec![remove(2), set(1, 1)], false, true),
+            (vec![remove(1)], true, true),
+        ] {
+            let older = image.clone();
+            let delta = image.apply(&records, Offset(0)).unwrap();
+            let user = ScramName::User("a".into());
+            assert_eq!(delta.revoked.contains(&user), by_records, "{records:?}");
+            assert_eq!(image.delta_from(&older).revoked.contains(&user), by_snapshot, "{records:?}");
+        }
     }
 
     #[test]

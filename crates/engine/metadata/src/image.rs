@@ -255,6 +255,12 @@ impl MetadataImage {
         self.scram_credentials.get(&(Arc::from(user), mechanism))
     }
 
+    /// Iterates over a user's mechanisms and credentials.
+    pub fn scram_credentials_of(&self, user: &Arc<str>) -> impl Iterator<Item = (i8, &ScramCredential)> {
+        let range = (Arc::clone(user), i8::MIN)..=(Arc::clone(user), i8::MAX);
+        self.scram_credentials.range(range).map(|((_, mechanism), credential)| (*mechanism, credential))
+    }
+
     /// Iterates over user, mechanism and credential, ordered by user.
     pub fn scram_credentials(&self) -> impl Iterator<Item = (&str, i8, &ScramCredential)> {
         self.scram_credentials.iter().map(|((user, mechanism), credential)| (&**user, *mechanism, credential))

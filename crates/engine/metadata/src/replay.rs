@@ -15,6 +15,7 @@ use protocol::records::metadata::{
     user_scram_credential_record::UserScramCredentialRecord,
 };
 use protocol::tags;
+use security::scram::ScramName;
 
 use crate::delta::{MetadataDelta, TopicDelta};
 use crate::image::broker::BrokerImage;
@@ -134,13 +135,13 @@ impl Replay {
                 Ok(())
             }
             R::RemoveUserScramCredential(record) => {
-                self.delta.scram_credentials_changed = true;
-                self.image.scram_credentials.remove_mut(&(Arc::from(&*record.name), record.mechanism));
+                self.remove_scram_credential(&Arc::from(&*record.name), record.mechanism);
                 Ok(())
             }
             R::DelegationToken(record) => self.delegation_token(record),
             R::RemoveDelegationToken(record) => {
                 self.delta.delegation_tokens_changed = true;
+                self.delta.revoked.insert(ScramName::DelegationToken(Arc::from(&*record.token_id)));
                 self.image.delegation_tokens.remove_mut(&*record.token_id);
                 Ok(())
             }
@@ -447,8 +448,18 @@ impl Replay {
 
     fn scram_credential(&mut self, record: &UserScramCredentialRecord) {
         let key = (Arc::from(&*record.name), record.mechanism);
+        // One step may replace a user's only credential with one of another mechanism.
+        self.delta.revoked.remove(&ScramName::User(Arc::clone(&key.0)));
         self.image.scram_credentials.insert_mut(key, ScramCredential::from_record(record));
         self.delta.scram_credentials_changed = true;
+    }
+
+    fn remove_scram_credential(&mut self, user: &Arc<str>, mechanism: i8) {
+        self.delta.scram_credentials_changed = true;
+        let has_existed = self.image.scram_credentials.remove_mut(&(Arc::clone(user), mechanism));
+        if has_existed && self.image.scram_credentials_of(user).next().is_none() {
+            self.delta.revoked.insert(ScramName::User(Arc::clone(user)));
+        }
     }
 
     fn delegation_token(&mut self, record: &DelegationTokenRecord) -> Result<(), ReplayError> {

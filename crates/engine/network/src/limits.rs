@@ -5,6 +5,7 @@
 
 mod eviction;
 mod handshakes;
+mod revocation;
 
 use std::collections::HashMap;
 use std::net::IpAddr;
@@ -20,6 +21,7 @@ use slab::Slab;
 use tokio::sync::Notify;
 use tokio::time::Instant;
 
+use self::revocation::Revocation;
 use super::creation_rates::CreationRates;
 use super::eviction_queue::EvictionQueue;
 use super::memory::{Account, MemoryBudget};
@@ -120,6 +122,7 @@ pub struct ConnectionEntry {
     account: Arc<Account>,
     /// Set when the connection must close because other requests need its memory, or the node stops.
     is_evicted: AtomicBool,
+    revocation: Revocation,
     /// Notified when the connection must close, or must check whether it has stalled.
     closing: Notify,
 }
@@ -366,6 +369,7 @@ impl Gate {
             is_closing: AtomicBool::new(false),
             account: Account::new(&self.registry.budget),
             is_evicted: AtomicBool::new(false),
+            revocation: Revocation::default(),
             closing: Notify::new(),
         });
         entry.note(Activity::Idle);
@@ -435,14 +439,15 @@ impl ConnectionEntry {
         self.last.store((self.now_ms() << 2) | activity as u64, Ordering::Relaxed);
     }
 
-    /// Resolves when the connection must close, to make room or because it has stalled. `unsent` returns the
+    /// Resolves when the connection must close: to make room, or because it is revoked or has stalled. `unsent` returns the
     /// bytes in the kernel's send queue: as long as that number falls, the peer is alive.
     pub async fn closed(&self, unsent: impl Fn() -> usize) {
         let mut before = None;
         loop {
             self.closing.notified().await;
             let (left, last) = (unsent(), self.last.load(Ordering::Relaxed));
-            if self.is_closing() || self.is_evicted.load(Ordering::Relaxed) || left == 0 {
+            let is_ended = self.is_closing() || self.is_evicted.load(Ordering::Relaxed) || self.is_revoked();
+            if is_ended || left == 0 {
                 return;
             }
             match before {
@@ -459,6 +464,9 @@ impl ConnectionEntry {
 
     /// Returns why [`Self::closed`] has resolved, or `None` if the connection was idle.
     pub(super) fn close_cause(&self) -> Option<&'static str> {
+        if self.is_revoked() {
+            return Some("its user or its delegation token was deleted");
+        }
         if self.is_closing() {
             return Some("another broker needed its place within max.connections");
         }

@@ -64,8 +64,11 @@ fn principal(bytes: Option<&Bytes>) -> Option<Principal> {
     let bytes = bytes?;
     let [0, 0 | 1, rest @ ..] = &bytes[..] else { return None };
     let data = DefaultPrincipalData::from_bytes(bytes.slice_ref(rest), 0).ok()?;
-    let token_authenticated = data.token_authenticated;
-    let principal = Principal { token_authenticated, ..Principal::new(&data.type_, &data.name) };
+    let principal = Principal {
+        token_authenticated: data.token_authenticated,
+        scram_authenticated: data.unknown_tags.read(tags::SCRAM_AUTHENTICATED),
+        ..Principal::new(&data.type_, &data.name)
+    };
     principal.with_encoded_groups(data.unknown_tags.read(tags::GROUPS).as_deref())
 }
 
@@ -83,6 +86,10 @@ mod tests {
     fn envelope_carries_the_client_identity() {
         let client = Principal::user("CN=a:b, O=é");
         assert_eq!(principal(principal_data(&client).as_ref()), Some(client.clone()));
+        for scram_authenticated in [Some(true), Some(false), None] {
+            let data = principal_data(&Principal { scram_authenticated, ..client.clone() });
+            assert_eq!(principal(data.as_ref()).unwrap().scram_authenticated, scram_authenticated);
+        }
         let by_token = Principal { token_authenticated: true, ..client };
         assert!(principal(principal_data(&by_token).as_ref()).unwrap().token_authenticated);
         assert_eq!(principal(Some(&Bytes::from_static(&[0, 1, 0]))), None);

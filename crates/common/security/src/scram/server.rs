@@ -7,6 +7,8 @@
 //!
 //! An unknown user is challenged like any other, and rejected only at the end.
 
+use std::sync::Arc;
+
 use subtle::ConstantTimeEq as _;
 
 use super::message::{ClientFinal, ClientFirst, encode};
@@ -37,6 +39,23 @@ pub enum ScramUser {
     Named(String),
     /// The owner of the delegation token that the client used.
     DelegationTokenOwner(TokenOwner),
+}
+
+/// The name under which a client authenticates with SCRAM.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum ScramName {
+    User(Arc<str>),
+    /// The id of a delegation token.
+    DelegationToken(Arc<str>),
+}
+
+impl ScramName {
+    /// Returns the name that `message` claims, if it is a client's first message.
+    #[must_use]
+    pub fn claimed_by(message: &[u8]) -> Option<Self> {
+        let ClientFirst { user, is_token, .. } = ClientFirst::parse(message)?;
+        Some(if is_token { Self::DelegationToken(user.into()) } else { Self::User(user.into()) })
+    }
 }
 
 impl ScramServer {

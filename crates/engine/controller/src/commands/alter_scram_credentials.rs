@@ -8,6 +8,7 @@ use model::{ApiError, ErrorCode};
 use protocol::records::metadata::remove_user_scram_credential_record::RemoveUserScramCredentialRecord;
 use protocol::records::metadata::user_scram_credential_record::UserScramCredentialRecord;
 
+use super::change_delegation_token::remove_of_deleted_users;
 use crate::decision::Decision;
 
 /// One change of one user's credential.
@@ -41,6 +42,7 @@ pub(crate) fn decide(
     let answer =
         by_user.into_iter().map(|(user, decided)| (user, decided.map(|record| records.push(record))));
     let answer = answer.collect();
+    records.extend(remove_of_deleted_users(image, &records));
     Decision { records, answer }
 }
 

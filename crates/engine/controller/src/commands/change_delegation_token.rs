@@ -1,4 +1,4 @@
-//! Renews or expires a delegation token, and removes expired tokens.
+//! Renews or expires a delegation token, and removes the tokens that have expired or whose user is deleted.
 
 use std::sync::Arc;
 
@@ -6,6 +6,7 @@ use metadata::{DelegationToken, MetadataImage, MetadataRecord};
 use model::{ApiError, ErrorCode, Millis};
 use protocol::records::metadata::remove_delegation_token_record::RemoveDelegationTokenRecord;
 use security::Principal;
+use security::scram::ScramName;
 
 use super::create_delegation_token::{TokenLifetimes, later};
 use crate::decision::Decision;
@@ -59,6 +60,20 @@ pub(crate) fn remove_expired(image: &MetadataImage, now: Millis) -> Decision<usi
     let expired = image.delegation_tokens().filter(|(_, token)| token.is_expired(now));
     let records: Vec<_> = expired.take(REMOVED_MAX).map(|(id, _)| removal(id)).collect();
     Decision { answer: records.len(), records }
+}
+
+/// Returns the removals of the tokens of the users whose last SCRAM credential `records` remove. They must be committed together.
+pub(crate) fn remove_of_deleted_users(
+    image: &MetadataImage,
+    records: &[MetadataRecord],
+) -> Vec<MetadataRecord> {
+    if !records.iter().any(|record| matches!(record, MetadataRecord::RemoveUserScramCredential(_))) {
+        return Vec::new();
+    }
+    let revoked = image.clone().apply(records, image.offset()).map_or_default(|delta| delta.revoked);
+    let is_deleted = |user: &Arc<str>| revoked.contains(&ScramName::User(Arc::clone(user)));
+    let ended = image.delegation_tokens().filter(|(_, token)| token.scram_users().any(is_deleted));
+    ended.map(|(id, _)| removal(id)).collect()
 }
 
 fn removal(id: &str) -> MetadataRecord {
@@ -154,6 +169,50 @@ mod tests {
         let for_another = NewDelegationToken { owner: Principal::user("bob"), ..wanted };
         let created = create_delegation_token::decide(&image, &for_another, LIFETIMES, Millis(0), || 1 << 91);
         assert!(created.answer.unwrap().1.owner.groups.is_empty());
+    }
+
+    #[test]
+    fn tokens_end_with_the_last_credential_of_their_scram_user() {
+        use crate::commands::alter_scram_credentials::{self, ScramAlteration};
+        let alter = |image: &mut MetadataImage, mechanism, is_set: bool| {
+            let credential = is_set.then(|| metadata::ScramCredential {
+                salt: vec![1].into(),
+                stored_key: vec![2].into(),
+                server_key: vec![3].into(),
+                iterations: 4096,
+            });
+            let alteration = ScramAlteration { user: "alice".into(), mechanism, credential: Ok(credential) };
+            let decision = alter_scram_credentials::decide(image, &[alteration]);
+            image.apply(&decision.records, Offset(2)).unwrap();
+            image.delegation_tokens().count()
+        };
+        for (owner, requester, scram_authenticated, is_ended) in [
+            ("alice", "alice", Some(true), true),
+            ("alice", "alice", None, true),
+            ("alice", "alice", Some(false), false),
+            ("alice", "bob", Some(false), true),
+            ("bob", "alice", Some(true), true),
+            ("bob", "alice", Some(false), false),
+            ("bob", "bob", None, false),
+        ] {
+            let wanted = NewDelegationToken {
+                owner: Principal::user(owner),
+                requester: Principal { scram_authenticated, ..Principal::user(requester) },
+                renewers: Vec::new(),
+                max_lifetime_ms: -1,
+            };
+            let create = |image: &MetadataImage| {
+                create_delegation_token::decide(image, &wanted, LIFETIMES, Millis(0), || 1 << 90)
+            };
+            let mut image = image(14);
+            assert_eq!(create(&image).answer.is_err(), scram_authenticated == Some(true), "{wanted:?}");
+            alter(&mut image, 1, true);
+            alter(&mut image, 2, true);
+            image.apply(&create(&image).records, Offset(1)).unwrap();
+            assert_eq!(alter(&mut image, 1, true), 1, "a new password");
+            assert_eq!(alter(&mut image, 2, false), 1, "one of two credentials");
+            assert_eq!(alter(&mut image, 1, false) == 0, is_ended, "{wanted:?}");
+        }
     }
 
     #[test]

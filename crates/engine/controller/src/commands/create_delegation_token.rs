@@ -46,6 +46,12 @@ pub(crate) fn decide(
     if wanted.renewers.iter().any(|renewer| *renewer.kind != *Principal::USER) {
         return refuse(ErrorCode::InvalidPrincipalType);
     }
+    // The requester's broker may not have learned of the deletion yet.
+    if wanted.requester.scram_authenticated == Some(true)
+        && image.scram_credentials_of(&wanted.requester.name).next().is_none()
+    {
+        return refuse(ErrorCode::DelegationTokenRequestNotAllowed);
+    }
     let lasts_ms = lifetimes.within(lifetimes.max_ms, wanted.max_lifetime_ms);
     let max_timestamp = later(now, lasts_ms);
     let token = DelegationToken {

@@ -7,6 +7,7 @@ use tenancy::Tenant;
 
 use super::alter_client_quotas::{self, QuotaAlteration};
 use super::alter_configs::{self, ConfigChange, Nodes};
+use super::change_delegation_token::remove_of_deleted_users;
 use super::change_governance::{set_members, store_tenant};
 use super::create_acls;
 use super::create_partitions::{self, MorePartitions};
@@ -45,6 +46,7 @@ pub(crate) fn decide(
     random: fn() -> u128,
 ) -> Decision<Vec<String>> {
     let (mut records, mut refusals) = (edits.records, Vec::new());
+    records.extend(remove_of_deleted_users(image, &records));
     let mut refuse = |what: &str, error: ApiError| refusals.push(format!("failed to {what}: {error}"));
     for (id, index) in edits.new_leader_epochs {
         let Some(topic) = image.topic_by_id(id) else { continue };

@@ -1,5 +1,7 @@
 //! Delegation tokens (KIP-48): their owners and lifetimes. A token's HMAC is never stored.
 
+use std::sync::Arc;
+
 use model::Millis;
 use protocol::records::metadata::delegation_token_record::DelegationTokenRecord;
 use protocol::{Str, UnknownTags, tags};
@@ -38,6 +40,14 @@ impl DelegationToken {
         self.owner == *principal || self.renewers.contains(principal)
     }
 
+    /// Returns the SCRAM users whose deletion ends the token: the requester, who received its secret, and the owner. A requester
+    /// who authenticated in another way is not the SCRAM user of that name.
+    pub fn scram_users(&self) -> impl Iterator<Item = &Arc<str>> {
+        let requester = Some(&self.requester).filter(|it| it.scram_authenticated != Some(false));
+        let owner = Some(&self.owner).filter(|owner| **owner != self.requester);
+        requester.into_iter().chain(owner).filter(|it| *it.kind == *Principal::USER).map(|it| &it.name)
+    }
+
     pub(crate) fn from_record(record: &DelegationTokenRecord) -> Result<Self, NoPrincipal> {
         let groups = record.unknown_tags.read(tags::GROUPS);
         Ok(Self {
@@ -46,7 +56,10 @@ impl DelegationToken {
                 .parse::<Principal>()?
                 .with_encoded_groups(groups.as_deref())
                 .ok_or(NoPrincipal)?,
-            requester: record.requester.parse()?,
+            requester: Principal {
+                scram_authenticated: record.unknown_tags.read(tags::SCRAM_AUTHENTICATED),
+                ..record.requester.parse()?
+            },
             renewers: record.renewers.iter().map(|renewer| renewer.parse()).collect::<Result<_, _>>()?,
             issue_timestamp: Millis(record.issue_timestamp),
             max_timestamp: Millis(record.max_timestamp),
@@ -57,6 +70,11 @@ impl DelegationToken {
     #[must_use]
     pub fn record(&self, id: &str) -> DelegationTokenRecord {
         let text = |principal: &Principal| Str::from(principal.to_string());
+        let groups = self.owner.encode_groups();
+        let mut unknown_tags = groups.map_or_default(|groups| UnknownTags::of(tags::GROUPS, &groups));
+        if let Some(is_scram) = self.requester.scram_authenticated {
+            unknown_tags.set(tags::SCRAM_AUTHENTICATED, &is_scram);
+        }
         DelegationTokenRecord {
             owner: text(&self.owner),
             requester: text(&self.requester),
@@ -65,10 +83,7 @@ impl DelegationToken {
             max_timestamp: self.max_timestamp.0,
             expiration_timestamp: self.expiry_timestamp.0,
             token_id: id.into(),
-            unknown_tags: self
-                .owner
-                .encode_groups()
-                .map_or_default(|groups| UnknownTags::of(tags::GROUPS, &groups)),
+            unknown_tags,
         }
     }
 }
