@@ -36,6 +36,20 @@ impl Properties {
         config::read_properties(text).map(|entries| Self(entries.into_iter().map(named).collect()))
     }
 
+    /// Replaces the placeholders of `config.providers`, such as `${env:NAME}`, with values from this process's environment and files.
+    ///
+    /// # Errors
+    /// A placeholder has no provider, or its source has no value.
+    pub fn resolve_placeholders(&mut self) -> Result<(), PropertyError> {
+        let resolved = config::resolve_client_placeholders(self.iter());
+        let resolved = resolved.map_err(|problem| PropertyError(problem.to_string()))?;
+        for ((key, value), setting) in self.0.iter_mut().zip(resolved) {
+            value.text = setting.value;
+            *value.is_read.get_mut() |= key.starts_with("config.providers");
+        }
+        Ok(())
+    }
+
     pub fn set(&mut self, key: &str, value: &str) {
         self.0.insert(one_name(key).to_owned(), Value::new(value.to_owned()));
     }

@@ -79,6 +79,7 @@ pub use nearest::nearest;
 pub use oauth::{JwksLocation, JwksSchedule, TokenConfig, provider_tls};
 pub use origin::{Origin, Setting};
 pub use plain_text::properties::read_properties;
+pub use providers::resolve_client_placeholders;
 pub use sasl::{OutboundCredentials, PlainUsers, SaslConfig, SaslMechanism};
 pub use secret::Secret;
 pub use sign_on::{SignOnConfig, oauth_parameters};

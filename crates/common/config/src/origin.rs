@@ -28,6 +28,8 @@ pub enum Origin {
     RunTime,
     /// An option of a JAAS login module.
     LoginModule,
+    /// The properties of a client.
+    Client,
 }
 
 /// One unparsed setting from a source.
@@ -51,6 +53,7 @@ impl fmt::Display for Origin {
             Self::DataDir => f.write_str("--data-dir"),
             Self::RunTime => f.write_str("set at run time"),
             Self::LoginModule => f.write_str("JAAS option"),
+            Self::Client => f.write_str("client settings"),
         }
     }
 }

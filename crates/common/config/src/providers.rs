@@ -1,7 +1,7 @@
 //! `config.providers` (KIP-297, KIP-421, KIP-887): `${env:NAME}`, `${file:PATH:KEY}` and `${directory:PATH:FILE}` in the
-//! configuration file.
+//! configuration file, and in a client's settings.
 //!
-//! Placeholders are resolved only in that file, so that setting a broker's configuration over the network
+//! A node resolves placeholders only in that file, so that setting a broker's configuration over the network
 //! cannot read its files or environment. In environment variables and on the command line a placeholder is
 //! rejected, because it would otherwise become a literal value or directory name.
 
@@ -66,6 +66,27 @@ pub(super) fn resolve(
     }
 }
 
+/// Returns a client's settings with their placeholders resolved, from this process's environment and files. Never pass settings
+/// that arrived over the network.
+///
+/// # Errors
+/// Returns the first placeholder that cannot be resolved.
+pub fn resolve_client_placeholders<'a>(
+    pairs: impl Iterator<Item = (&'a str, &'a str)>,
+) -> Result<Vec<Setting>, Problem> {
+    let setting = |(name, value): (&str, &str)| Setting {
+        name: name.to_owned(),
+        value: value.to_owned(),
+        origin: Origin::Client,
+    };
+    let mut settings: Vec<Setting> = pairs.map(setting).collect();
+    let variables = std::env::vars_os()
+        .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)));
+    let mut problems = Vec::new();
+    resolve(&mut settings, &variables.collect::<Vec<_>>(), &mut problems);
+    problems.into_iter().next().map_or(Ok(settings), Err)
+}
+
 /// Returns whether `setting` comes from a variable that names no key, and that a placeholder in `file` reads.
 pub(super) fn is_only_referenced(setting: &Setting, file: &[Setting]) -> bool {
     let Origin::Environment(variable) = &setting.origin else { return false };
@@ -106,7 +127,7 @@ fn value_of(
     origin: &Origin,
     environment: &[(String, String)],
 ) -> Result<String, Refusal> {
-    if !matches!(origin, Origin::Toml { .. } | Origin::Properties { .. }) {
+    if !matches!(origin, Origin::Toml { .. } | Origin::Properties { .. } | Origin::Client) {
         let remedy = "write the value itself, or put the setting into the configuration file";
         return Err(("is resolved in a configuration file only".to_owned(), remedy.to_owned()));
     }

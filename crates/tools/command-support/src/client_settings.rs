@@ -40,7 +40,9 @@ const TLS_ENABLED: &str = "tls.enabled";
 /// Returns whether the value of `key` may be shown. An unknown key may be a misspelled secret.
 pub fn is_public(key: &str) -> bool {
     let bare = key.strip_prefix(REGISTRY_PREFIX).unwrap_or(key);
-    PUBLIC.split(' ').any(|known| known == key || known == bare)
+    let names_provider =
+        key == "config.providers" || key.starts_with("config.providers.") && key.ends_with(".class");
+    names_provider || PUBLIC.split(' ').any(|known| known == key || known == bare)
 }
 
 /// Splits `KEY=VALUE`. rpk's switch `tls.enabled` needs no value.
@@ -122,7 +124,11 @@ pub fn warn_of_misspellings(properties: &Properties) {
 /// Warns of a key of `-X` that no command reads. [`warn_of_misspellings`] reports near misses.
 pub fn warn_if_unused(key: &str) {
     let bare = key.strip_prefix(REGISTRY_PREFIX).unwrap_or(key);
-    if !is_public(key) && !HIDDEN.split(' ').any(|known| known == bare) && correction(key).is_none() {
+    if !is_public(key)
+        && !key.starts_with("config.providers.")
+        && !HIDDEN.split(' ').any(|known| known == bare)
+        && correction(key).is_none()
+    {
         print_stderr(&format!(
             "warning: -X {} is ignored: -X takes only connection settings; see --help for options",
             escape(key)

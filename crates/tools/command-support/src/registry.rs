@@ -6,9 +6,8 @@ use client::{ClientError, Properties, SchemaRegistry};
 
 use super::common::Session;
 use super::connection::CONNECTION_HEADING;
+pub use super::connection::REGISTRY_URL as URL;
 use super::ui::{Failure, INCOMPATIBLE_SCHEMA};
-
-pub const URL: &str = "schema.registry.url";
 
 #[derive(Args, Clone, Debug, Default)]
 pub struct RegistryArgs {
@@ -19,16 +18,12 @@ pub struct RegistryArgs {
 
 impl RegistryArgs {
     pub fn properties(&self, session: &Session) -> Result<Properties, Failure> {
-        let mut properties = session.common.properties()?;
-        match self.registry.as_deref() {
-            // An unset shell variable must not send a change to another registry.
-            Some(url) if url.trim_matches([' ', ',']).is_empty() => {
-                return Err(Failure::usage("--registry is empty: expected http://HOST:PORT".to_owned()));
-            }
-            Some(url) => properties.set(URL, url),
-            None => {}
+        let url = self.registry.as_deref();
+        // An unset shell variable must not send a change to another registry.
+        if url.is_some_and(|url| url.trim_matches([' ', ',']).is_empty()) {
+            return Err(Failure::usage("--registry is empty: expected http://HOST:PORT".to_owned()));
         }
-        Ok(properties)
+        session.common.connection.settings()?.for_registry(url)
     }
 
     /// Returns the registry's client, which does not connect yet.

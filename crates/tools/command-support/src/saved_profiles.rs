@@ -130,13 +130,16 @@ pub fn clear() -> Result<(), Failure> {
     }
 }
 
+/// Deletes the tokens that `ottla login` has stored for a profile, if any.
+pub fn delete_tokens(name: &str) -> Result<(), Failure> {
+    let tokens = tokens_beside(&path_of(name)?);
+    if tokens.exists() { fs::remove_file(&tokens).map_err(failed(&tokens)) } else { Ok(()) }
+}
+
 pub fn delete(name: &str) -> Result<(), Failure> {
     load(name)?;
     let path = path_of(name)?;
-    let tokens = tokens_beside(&path);
-    if tokens.exists() {
-        fs::remove_file(&tokens).map_err(failed(&tokens))?;
-    }
+    delete_tokens(name)?;
     fs::remove_file(&path).map_err(failed(&path))?;
     if current_name().as_deref() == Some(name) { clear() } else { Ok(()) }
 }

@@ -8,10 +8,11 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 
 use clap::{Args, Subcommand};
-use client::Properties;
+use client::{ClientOptions, Properties};
 use serde_json::{Value, json};
 
 use super::client_settings;
+use super::connection::{DEFAULT_BROKERS, are_among, brokers_of, with_login_file};
 use super::saved_profiles::{self, choose, clear, current_name, delete, failed, load};
 use super::ui::{Column, Failure, Outcome, Output, col, print_stderr, table, write_out};
 use super::words::parse_assignment;
@@ -106,9 +107,19 @@ fn create(args: &CreateArgs) -> Result<(), Failure> {
     let typed = client_settings::from_arguments(&args.settings, &properties)?;
     properties.extend(paths::absolute(&typed, None)?);
     client_settings::warn_of_misspellings(&properties);
-    let for_client =
-        crate::connection::with_login_file(properties.clone(), Some(&saved_profiles::path_of(&args.name)?));
-    client::ClientOptions::from_properties(&for_client).map_err(|error| Failure::usage(error.to_string()))?;
+    // The profile keeps its placeholders, whose values need not exist yet.
+    let mut for_client = with_login_file(properties.clone(), Some(&saved_profiles::path_of(&args.name)?));
+    match for_client.resolve_placeholders() {
+        Ok(()) => drop(
+            ClientOptions::from_properties(&for_client).map_err(|error| Failure::usage(error.to_string()))?,
+        ),
+        Err(error) => print_stderr(&format!("warning: {error}")),
+    }
+    // A sign-in was meant for the brokers that the profile had.
+    let brokers = |profile: &Properties| brokers_of(profile).unwrap_or_else(|| DEFAULT_BROKERS.to_owned());
+    if load(&args.name).is_ok_and(|earlier| !are_among(&brokers(&properties), &brokers(&earlier))) {
+        saved_profiles::delete_tokens(&args.name)?;
+    }
     let path = saved_profiles::save(&args.name, &properties)?;
     print_stderr(&format!("saved profile {} in {}", args.name, path.display()));
     Ok(())

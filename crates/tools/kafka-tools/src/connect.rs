@@ -57,7 +57,10 @@ pub(crate) fn cluster(
     if properties.get("client.id").is_none() {
         properties.set("client.id", client_id);
     }
-    let options = jvm_options::apply(&mut properties, &jvm_options::of_process())
+    // As in Java, a placeholder is ordinary text unless providers are set.
+    let has_providers = properties.get("config.providers").is_some();
+    let options = (if has_providers { properties.resolve_placeholders() } else { Ok(()) })
+        .and_then(|()| jvm_options::apply(&mut properties, &jvm_options::of_process()))
         .and_then(|()| ClientOptions::from_properties(&properties));
     let cluster = options.map_err(|error| config_exception(error.to_string())).and_then(|options| {
         let limit = Duration::from_millis(number(&properties, resolve::TIMEOUT_KEY, 0)?);

@@ -40,7 +40,20 @@ impl Bases {
             _ if key.ends_with(".location") || key.ends_with(".file") => self.path(value),
             _ => None,
         };
-        converted.unwrap_or_else(|| value.to_owned())
+        self.placeholders(&converted.unwrap_or_else(|| value.to_owned()))
+    }
+
+    /// Converts the paths in `${file:PATH:KEY}` and `${directory:PATH:FILE}`.
+    fn placeholders(&self, value: &str) -> String {
+        let convert = |piece: &str| {
+            let (provider, rest) =
+                piece.split_once(':').filter(|(it, _)| matches!(*it, "file" | "directory"))?;
+            let (path, rest) = rest.split_once(':').filter(|(path, _)| !path.contains('}'))?;
+            Some(format!("{provider}:{}:{rest}", self.path(path)?))
+        };
+        let mut pieces = value.split("${");
+        let first = pieces.next().unwrap_or_default().to_owned();
+        pieces.fold(first, |text, piece| format!("{text}${{{}", convert(piece).as_deref().unwrap_or(piece)))
     }
 
     /// Converts `PATH` or `TYPE:PATH`. Other types, such as `KEYRING:`, name no file.
@@ -98,6 +111,7 @@ fn every_kind_of_path_becomes_absolute() {
         ("ssl.key.location", "/key", "/key"),
         ("https.ca.location", "probe", "probe"),
         ("sasl.password", "both", "both"),
+        ("sasl.password", "${file:beside:key}${env:A}", "${file:DIR/etc/beside:key}${env:A}"),
         ("sasl.kerberos.keytab", "FILE:both", "FILE:DIR/work/both"),
         (url, "file:beside", "file://DIR/etc/beside"),
         (url, "file://./later", "file://DIR/work/later"),

@@ -7,14 +7,14 @@ use serde_json::json;
 
 use super::jaas;
 use crate::client_settings::{is_public, warn_of_misspellings};
-use crate::connection::Connection;
+use crate::connection::{Connection, DEFAULT_BROKERS};
 use crate::ui::{Column, Failure, Outcome, Output, col};
 
 const COMMAND: &str = "profile show";
 const COLUMNS: &[Column] = &[col("KEY", "key"), col("VALUE", "value"), col("SOURCE", "source")];
 const HIDDEN: &str = "(hidden)";
 const DEFAULTS: [(&str, &str); 2] =
-    [("bootstrap.servers", "localhost:9092"), ("security.protocol", "PLAINTEXT")];
+    [("bootstrap.servers", DEFAULT_BROKERS), ("security.protocol", "PLAINTEXT")];
 const PUBLIC_JAAS_OPTIONS: &str = "username tokenauth clientId scope principal serviceName keyTab useKeyTab storeKey ticketCache useTicketCache";
 
 #[derive(Args, Debug)]
@@ -49,7 +49,9 @@ fn show(connection: &Connection) -> Result<Outcome, Failure> {
         let source = settings.sources.get(key).map_or("default", String::as_str);
         json!({ "key": key, "value": shown(key, value), "source": source })
     });
-    Ok(Outcome::table(COLUMNS, items.collect()))
+    let mut outcome = Outcome::table(COLUMNS, items.collect());
+    settings.note_on_skipped_profile().iter().for_each(|note| outcome.note(note));
+    Ok(outcome)
 }
 
 fn shown(key: &str, value: &str) -> String {
