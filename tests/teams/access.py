@@ -88,8 +88,8 @@ def owners_serve_themselves(cluster: SharedCluster, provider: Provider) -> Shell
     for outside in ("topic:*", "topic:pay*", "cluster", "topic:pay.orders --deny"):
         owner.refuses(f"acl create --principal User:alice --operation Read --resource {outside}", "start with pay.")
     assert "ops-" not in owner.says("acl list") and "fraud" not in owner.says("role list")
-    owner.says("acl delete --principal User:eve --yes")
-    owner.says("acl delete --principal Role:payments --yes")
+    owner.refuses("acl delete --principal User:eve --yes", "only ACLs that allow")
+    owner.refuses("acl delete --principal Role:payments --yes", "not those of the owners")
     analyst.refuses("acl list", "CLUSTER_AUTHORIZATION_FAILED")
     cluster.settle()
     assert admin.says("acl list --resource topic:pay.*").count("Prefixed") == 3

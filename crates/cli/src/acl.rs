@@ -6,18 +6,11 @@
 use std::process::ExitCode;
 
 use clap::{Args, Command, Subcommand};
-use client::ClientError;
-use client::admin::governance;
 use commands::{Column, Common, Failure, Outcome, Session, col, escape};
 use config::listeners::host_and_port;
-use model::Uuid;
-use protocol::messages::describe_acls::{DescribeAclsRequest, DescribeAclsResource};
-use protocol::tags;
+use plans::acl::Access;
 use security::Principal;
-use security::acl::{
-    AccessRequest, Acl, AclIndex, Authorizer, CLUSTER_NAME, HostPattern, Operation, PatternType, Permission,
-    ResourceType, Rule,
-};
+use security::acl::{AccessRequest, CLUSTER_NAME, Operation, ResourceType, Rule};
 use serde_json::json;
 
 pub(super) const NOUN: &str = "acl";
@@ -33,7 +26,7 @@ pub(super) enum AclVerb {
     /// Create ACLs that allow or deny operations
     #[command(disable_help_flag = true)]
     Create(super::Rest),
-    /// Delete ACLs
+    /// Delete ACLs, and show what access remains
     #[command(alias = "rm", disable_help_flag = true)]
     Delete(super::Rest),
 }
@@ -105,27 +98,7 @@ pub(super) fn with_check(command: Command) -> Command {
 }
 
 async fn check(session: &Session, args: &CheckArgs) -> Result<Outcome, Failure> {
-    // The tag asks for the other settings that affect authorization.
-    let mut request = DescribeAclsRequest::all();
-    request.unknown_tags.mark(tags::AUTHORIZER_SETTINGS);
-    let response = session.cluster.send_any(&request).await?;
-    ClientError::check(response.error_code, response.error_message.as_deref(), || "ACLs".to_owned())?;
-    let has_settings = response.unknown_tags.has(tags::AUTHORIZER_SETTINGS);
-    let (allows_everyone, super_users) =
-        response.unknown_tags.read(tags::AUTHORIZER_SETTINGS).unwrap_or_default();
-    let super_users = String::from_utf8_lossy(&super_users);
-    let authorizer = Authorizer::new(&super_users, allows_everyone)
-        .map_err(|error| Failure::new("INVALID", error.to_string()))?;
-    let mut acls = AclIndex::default();
-    let all = response.resources.iter().flat_map(acls_of);
-    (1u128..).zip(all).for_each(|(id, acl)| acls.insert(Uuid::from_u128(id), acl));
-    for (role, members) in governance::all(&session.cluster).await?.roles {
-        let role = Principal::new(Principal::ROLE, &role);
-        members
-            .iter()
-            .filter_map(|member| member.parse().ok())
-            .for_each(|member| acls.roles.set(&role, &member, true));
-    }
+    let Access { authorizer, index: acls, has_settings, .. } = Access::read(&session.cluster).await?;
     let groups: Vec<&str> =
         args.member_of.iter().map(|group| group.strip_prefix("Group:").unwrap_or(group)).collect();
     let question = AccessRequest {
@@ -163,20 +136,4 @@ async fn check(session: &Session, args: &CheckArgs) -> Result<Outcome, Failure> 
     });
     let text = lines.iter().chain(&remedy).map(|line| format!("{}\n", escape(line))).collect();
     Ok(Outcome::table(COLUMNS, vec![item]).text(text).unhealthy_if(!decision.is_allowed))
-}
-
-/// Converts a resource's ACLs, skipping any with a type that this version does not know.
-fn acls_of(resource: &DescribeAclsResource) -> Vec<Acl> {
-    let acl = |description: &protocol::messages::describe_acls::AclDescription| {
-        Some(Acl {
-            resource_type: ResourceType::from_code(resource.resource_type)?,
-            resource_name: (&*resource.resource_name).into(),
-            pattern_type: PatternType::from_code(resource.pattern_type)?,
-            principal: description.principal.parse().ok()?,
-            host: HostPattern::new(&description.host),
-            operation: Operation::from_code(description.operation)?,
-            permission: Permission::from_code(description.permission_type)?,
-        })
-    };
-    resource.acls.iter().filter_map(acl).collect()
 }

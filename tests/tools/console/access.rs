@@ -44,8 +44,7 @@ fn acls_are_created_listed_and_deleted_individually() {
     let read = console.get("/acls")["acls"][0].clone();
     assert_eq!(console.post("/acls/delete", &json!([read]))["deleted"], 1);
     assert_eq!(console.get("/acls")["acls"], json!([rule("write"), rule("describe")]));
-    let again = console.post("/acls/delete", &json!([read]));
-    assert_eq!((&again["done"], &again["deleted"]), (&json!(false), &json!(0)));
+    assert_eq!(console.refused("/acls/delete", &json!([read])).0, 404);
     run(&console.post("/acls/delete/preview", &json!([rule("write")])));
     assert_eq!(console.get("/acls")["acls"], json!([rule("describe")]));
     assert!(run(&console.get("/acls")).contains("User:alice"));
@@ -59,9 +58,6 @@ fn acls_are_created_listed_and_deleted_individually() {
     ] {
         let mut similar = rule("describe");
         similar[field] = value;
-        if field == "is_prefix" {
-            similar["name"] = "orders*".into();
-        }
         run(&console.post("/acls/preview", &json!([similar])));
         run(&console.post("/acls/delete/preview", &json!([rule("describe")])));
         assert_eq!(console.get("/acls")["acls"], json!([similar]));
@@ -81,7 +77,7 @@ fn user_password_is_set_never_disclosed_and_removed() {
     assert_eq!(console.get("/session")["user"], "al ice");
     console.cookie = of_admin;
 
-    let preview = console.post("/users/preview", &json!({ "name": "al ice" }));
+    let preview = console.post("/passwords/preview", &json!({ "name": "al ice" }));
     assert_eq!(try_run(&preview, "another one\n").code, Some(0));
     assert_eq!(console.try_login("al ice", PASSWORD).status, 401);
     console.log_in("al ice", "another one");
@@ -89,7 +85,7 @@ fn user_password_is_set_never_disclosed_and_removed() {
     assert_eq!(plan.0, 403, "{plan:?}");
     console.log_in("admin", "admin-secret");
     let plan = console.post("/users/al%20ice/delete/preview", &json!({}));
-    assert_eq!(plan["is_you"], false);
+    assert!(!plan["warnings"].to_string().contains("You are"), "{plan}");
     console.post("/users/al%20ice/delete", &json!({}));
     assert_eq!(console.get("/users")["users"], json!([]));
     console.post("/users", &json!({ "name": "al ice", "password": PASSWORD }));
@@ -100,6 +96,42 @@ fn user_password_is_set_never_disclosed_and_removed() {
         let (status, error_text) = console.refused("/users", &wrong);
         assert!(status == 400 && !error_text.contains("424242"), "{error_text}");
     }
+}
+
+#[test]
+fn changes_that_would_not_do_what_they_say_are_refused() {
+    let (_broker, console) = start();
+    let refuses = |path: &str, body: Value, status: u16, reason: &str| {
+        for path in [path.to_owned(), format!("{path}/preview")] {
+            let refusal = console.refused(&path, &body);
+            assert!(refusal.0 == status && refusal.1.contains(reason), "{path} {body}: {refusal:?}");
+        }
+    };
+    for (field, value) in [
+        ("name", "*"),
+        ("name", "orders*"),
+        ("name", "orders "),
+        ("principal", "user:alice"),
+        ("host", "localhost"),
+    ] {
+        let mut deny = rule("read");
+        deny["may"] = false.into();
+        deny[field] = value.into();
+        refuses("/acls", json!([deny]), 400, "matches no");
+    }
+    let quota = json!({ "for": [{ "type": "user", "name": "b*" }], "limits": { "request_percentage": 1 } });
+    refuses("/quotas", quota, 400, "matches nobody");
+    let carol = json!({ "name": "carol", "password": PASSWORD });
+    refuses("/passwords", carol.clone(), 404, "does not exist");
+    refuses(
+        "/users",
+        json!({ "name": "carol", "password": PASSWORD, "mechanism": "SCRAM-SHA-256" }),
+        400,
+        "no listener",
+    );
+    assert_eq!(console.get("/users")["mechanisms"], json!(["SCRAM-SHA-512"]));
+    console.post("/users", &carol);
+    refuses("/users", carol, 409, "exists");
 }
 
 #[test]
@@ -174,6 +206,10 @@ fn browser_edits_access_and_confirms_deletions() {
     browser.screenshot_if_requested("acl-question");
     browser.run("document.querySelector('dialog button.danger').click()");
     browser.wait_for("document.querySelectorAll('tbody tr').length === 2");
+    browser.wait_for(
+        "document.querySelector('dialog .access')?.textContent.includes('may not Write topic:orders')",
+    );
+    browser.run("document.querySelector('dialog form button').click()");
     browser.set_viewport(400, 800, true);
     assert_eq!(browser.run("document.documentElement.scrollWidth <= innerWidth"), true);
     browser.screenshot_if_requested("acls-changed-narrow");
@@ -186,12 +222,46 @@ fn browser_edits_access_and_confirms_deletions() {
     browser.type_into("#password", PASSWORD);
     browser.run("document.querySelector('#password').form.requestSubmit()");
     browser.wait_for("document.querySelector('tbody')?.textContent.includes('carol')");
-    browser.type_into("#quota-user", "carol");
     browser.type_into("#value", "1048576");
+    assert_eq!(
+        browser.run("document.querySelector('#value').form.checkValidity()"),
+        false,
+        "it names nobody"
+    );
+    browser.type_into("#quota-user", "carol");
     browser.run("document.querySelector('#value').form.requestSubmit()");
     browser.wait_for("document.querySelector('main').textContent.includes('writes 1.0 MiB per second')");
     assert!(!browser.run("document.documentElement.outerHTML").to_string().contains(PASSWORD));
     browser.screenshot_if_requested("users-changed");
     assert_ne!(browser.run("document.title"), "run");
     assert_eq!(browser.console_errors(), Vec::<String>::new());
+}
+
+#[test]
+#[ignore = "tier 2: needs chromium"]
+fn browser_names_the_host_of_an_acl_and_explains_a_new_login() {
+    let (_broker, console) = start();
+    console.post("/users", &json!({ "name": "carol", "password": PASSWORD }));
+    let acl = json!({ "principal": "User:carol", "host": "127.0.0.1", "may": true, "operation": "everything", "kind": "cluster" });
+    console.post("/acls", &json!([acl]));
+    let mut browser = Browser::start();
+    browser.open(&format!("{}/acls", console.url()));
+    browser.wait_for("document.querySelector('input[name=password]')");
+    browser.type_into("input[name=user]", "carol");
+    browser.type_into("input[name=password]", PASSWORD);
+    browser.run("document.querySelector('form button.main').click()");
+    browser.wait_for("document.querySelector('tbody button')");
+    browser.run("document.querySelector('tbody button').click()");
+    browser.wait_for("document.querySelector('dialog p')?.textContent.includes('from 127.0.0.1')");
+
+    browser.open(&format!("{}/users", console.url()));
+    browser.wait_for("document.querySelector('#new-password')");
+    assert_eq!(browser.run("document.querySelector('#mechanism').textContent"), "SCRAM-SHA-512");
+    browser.run("document.querySelectorAll('details.panel').forEach((panel) => { panel.open = true; })");
+    browser.type_into("#password-user", "carol");
+    browser.type_into("#new-password", "another one");
+    browser.run("document.querySelector('#new-password').form.requestSubmit()");
+    browser.wait_for(
+        "document.querySelector('#login') && document.body.textContent.includes('Your password was changed')",
+    );
 }

@@ -48,7 +48,7 @@ fn session_and_its_live_tail_end_with_the_credential() {
     let (broker, admin) = start(&[]);
     let mut operator = Console::at(broker.console_address().unwrap());
     let password = |password: &str| json!({ "name": "operator", "password": password });
-    for (path, body) in [("/users", password("changed")), ("/users/operator/delete", json!({}))] {
+    for (path, body) in [("/users/operator/delete", json!({})), ("/passwords", password("changed"))] {
         admin.post("/users", &password("first"));
         wait::until("the password works", || operator.try_login("operator", "first").status == 200);
         operator.log_in("operator", "first");

@@ -4,9 +4,9 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use client::Cluster;
-use client::admin::users::{ScramCredential, alter};
+use client::{ClientError, Cluster};
 use commands::Connection;
+use plans::user::PasswordOptions;
 use security::scram::ScramMechanism;
 
 use super::waiter::Waiter;
@@ -21,22 +21,27 @@ pub(crate) struct UsersArgs {
 
 pub(super) fn run(args: &UsersArgs) -> Result<(), String> {
     let passwords = read_passwords(&args.dir).map_err(|error| format!("{}: {error}", args.dir.display()))?;
-    let credential = |(user, password): &(String, String)| {
-        ScramCredential::new(user, ScramMechanism::Sha512, password, ScramCredential::ITERATIONS)
-    };
-    let credentials: Vec<_> = passwords.iter().map(credential).collect();
     let options = args.connection.options(false).map_err(|failure| failure.message().to_owned())?;
     let (cluster, mut waiter) = (Cluster::new(options), Waiter::new()?);
     // After an installation, the cluster may still be starting. The Job's deadline ends the wait.
     waiter.wait_for("the cluster to accept the users", async || {
-        let answers = alter(&cluster, &credentials, &[]).await.map_err(|error| error.to_string())?;
-        answers.into_iter().try_for_each(|(_, answer)| answer.map_err(|error| error.to_string()))
+        for (user, password) in &passwords {
+            set_password(&cluster, user, password).await.map_err(|error| error.to_string())?;
+        }
+        Ok(())
     })?;
     waiter.finish();
     for (user, _) in &passwords {
         tracing::info!("set the password of user {user}");
     }
     Ok(())
+}
+
+/// Creates the user, or replaces all of its credentials. The Secret is the operator's consent, so the plan is not shown.
+async fn set_password(cluster: &Cluster, user: &str, password: &str) -> Result<(), ClientError> {
+    let options = PasswordOptions { user, mechanism: Some(ScramMechanism::Sha512), iterations: None };
+    let change = plans::user::creation(cluster, options).await?;
+    change.apply(cluster, change.salt(password)).await
 }
 
 /// Returns the users and their passwords, sorted.

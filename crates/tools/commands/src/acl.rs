@@ -5,14 +5,16 @@ use std::process::ExitCode;
 
 use clap::{Args, Subcommand};
 use client::admin::acls;
-use protocol::messages::create_acls::AclCreation;
+use plans::acl::{AclChange, acls_of, applies_to};
 use protocol::messages::describe_acls::DescribeAclsRequest;
-use security::acl::{CLUSTER_NAME, Operation, PatternType, Permission, ResourceType};
+use security::Principal;
+use security::acl::{
+    Acl, AclFilter, CLUSTER_NAME, HostPattern, Operation, PatternType, Permission, ResourceType, WILDCARD,
+};
 use serde_json::{Value, json};
 
 use super::common::{Common, Session};
 use super::ui::{Column, Failure, Outcome, col};
-use super::words::plural;
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum AclVerb {
@@ -29,7 +31,7 @@ pub(crate) enum AclVerb {
                             ottla acl create --principal User:bob --operation Write --resource 'topic:app-*' --deny"
     )]
     Create(CreateArgs),
-    /// Delete ACLs
+    /// Delete ACLs, and show what access remains
     #[command(
         visible_alias = "rm",
         after_help = "Examples:\n  ottla acl delete --principal User:alice --dry-run"
@@ -81,9 +83,6 @@ pub(crate) struct CreateArgs {
     /// Deny the operations instead of allowing them
     #[arg(long)]
     deny: bool,
-    /// Take a trailing * in --resource as part of the name
-    #[arg(long)]
-    literal: bool,
     #[command(flatten)]
     common: Common,
 }
@@ -111,15 +110,6 @@ fn resource(text: &str) -> Result<(ResourceType, String, PatternType), String> {
     }
 }
 
-/// Applies `--literal` to a parsed resource name.
-fn name_and_pattern(name: &str, pattern: PatternType, is_literal: bool) -> (String, PatternType) {
-    if is_literal && pattern == PatternType::Prefixed {
-        (format!("{name}*"), PatternType::Literal)
-    } else {
-        (name.to_owned(), pattern)
-    }
-}
-
 pub(crate) fn run(verb: AclVerb) -> ExitCode {
     match verb {
         AclVerb::List(args) => args.common.clone().run("acl list", async |s| list(s, &args).await),
@@ -137,110 +127,98 @@ const COLUMNS: &[Column] = &[
     col("HOST", "host"),
 ];
 
-/// An ACL, with its types given as wire protocol codes.
-struct Acl<'a> {
-    resource: (i8, &'a str, i8),
-    principal: &'a str,
-    host: &'a str,
-    operation: i8,
-    permission: i8,
+fn item(acl: &Acl) -> Value {
+    json!({
+        "principal": acl.principal.to_string(),
+        "permission": acl.permission.title(),
+        "operation": acl.operation.title(),
+        "resource": format!("{}:{}", acl.resource_type.title().to_lowercase(), acl.resource_name),
+        "pattern": acl.pattern_type.title(),
+        "host": acl.host.as_str(),
+    })
 }
 
-impl Acl<'_> {
-    fn item(&self) -> Value {
-        let (kind, name, pattern) = self.resource;
-        let kind = ResourceType::from_code(kind).map_or("Unknown", ResourceType::title).to_lowercase();
-        json!({
-            "principal": self.principal,
-            "permission": Permission::from_code(self.permission).map_or("Unknown", Permission::title),
-            "operation": Operation::from_code(self.operation).map_or("Unknown", Operation::title),
-            "resource": format!("{kind}:{name}"),
-            "pattern": PatternType::from_code(pattern).map_or("Unknown", PatternType::title),
-            "host": self.host,
+impl FilterArgs {
+    /// Returns `--resource` with `--literal` applied.
+    fn resource(&self) -> Option<(ResourceType, String, PatternType)> {
+        Some(match self.resource.clone()? {
+            (kind, name, PatternType::Prefixed) if self.literal => (kind, name + "*", PatternType::Literal),
+            resource => resource,
         })
     }
-}
 
-fn filter(args: &FilterArgs) -> DescribeAclsRequest {
-    let mut filter = DescribeAclsRequest {
-        principal_filter: args.principal.as_deref().map(Into::into),
-        host_filter: args.host.as_deref().map(Into::into),
-        ..DescribeAclsRequest::all()
-    };
-    if let Some((kind, name, pattern)) = &args.resource {
-        let (name, pattern) = name_and_pattern(name, *pattern, args.literal);
-        filter.resource_type_filter = kind.code();
-        filter.resource_name_filter = Some(name.as_str().into());
-        filter.pattern_type_filter = pattern.code();
+    fn request(&self) -> DescribeAclsRequest {
+        let mut filter = DescribeAclsRequest {
+            principal_filter: self.principal.as_deref().map(Into::into),
+            host_filter: self.host.as_deref().map(Into::into),
+            ..DescribeAclsRequest::all()
+        };
+        if let Some((kind, name, pattern)) = self.resource() {
+            filter.resource_type_filter = kind.code();
+            filter.resource_name_filter = Some(name.as_str().into());
+            filter.pattern_type_filter = pattern.code();
+        }
+        if let Some(operation) = self.operation {
+            filter.operation = operation.code();
+        }
+        if self.allow || self.deny {
+            filter.permission_type = if self.deny { Permission::Deny } else { Permission::Allow }.code();
+        }
+        filter
     }
-    if let Some(operation) = args.operation {
-        filter.operation = operation.code();
-    }
-    if args.allow || args.deny {
-        filter.permission_type = if args.deny { Permission::Deny } else { Permission::Allow }.code();
-    }
-    filter
-}
 
-async fn matching(session: &Session, args: &FilterArgs) -> Result<Vec<Value>, Failure> {
-    let found = acls::describe(&session.cluster, &filter(args)).await?;
-    let items = found.iter().flat_map(|resource| {
-        resource.acls.iter().map(|acl| {
-            let resource = (resource.resource_type, &*resource.resource_name, resource.pattern_type);
-            let (principal, host) = (&*acl.principal, &*acl.host);
-            Acl { resource, principal, host, operation: acl.operation, permission: acl.permission_type }
-                .item()
-        })
-    });
-    Ok(items.collect())
+    /// Returns the widest ACLs that the options select, one per resource type. There are none for `--deny`.
+    fn widest_grants(&self) -> Vec<Acl> {
+        let principal = self.principal.as_deref().map_or(Ok(Principal::user(WILDCARD)), str::parse);
+        let Some(principal) = principal.ok().filter(|_| !self.deny) else { return Vec::new() };
+        let everything =
+            || ResourceType::ALL.iter().map(|kind| (*kind, WILDCARD.to_owned(), PatternType::Literal));
+        let resources = self.resource().map_or_else(|| everything().collect(), |resource| vec![resource]);
+        let grant = |(resource_type, name, pattern_type): (ResourceType, String, PatternType)| Acl {
+            resource_type,
+            resource_name: name.into(),
+            pattern_type,
+            principal: principal.clone(),
+            host: HostPattern::new(self.host.as_deref().unwrap_or(WILDCARD)),
+            operation: self.operation.unwrap_or(Operation::All),
+            permission: Permission::Allow,
+        };
+        resources.into_iter().map(grant).collect()
+    }
 }
 
 async fn list(session: &Session, args: &FilterArgs) -> Result<Outcome, Failure> {
-    Ok(Outcome::table(COLUMNS, matching(session, args).await?))
+    let found = acls::describe(&session.cluster, &args.request()).await?;
+    Ok(Outcome::table(COLUMNS, acls_of(&found).iter().map(item).collect()))
 }
 
 async fn create(session: &Session, args: &CreateArgs) -> Result<Outcome, Failure> {
-    let permission = if args.deny { Permission::Deny } else { Permission::Allow };
-    let mut creations = Vec::new();
+    // With `--operation Read --operation Write --resource topic:t --resource group:g`, Write is meant for the topic alone. An
+    // operation or resource that fits no other stays, and the plan refuses it.
+    let is_meant = |operation: Operation, kind: ResourceType| {
+        applies_to(operation, kind)
+            || !args.resource.iter().any(|(other, ..)| applies_to(operation, *other))
+            || !args.operation.iter().any(|other| applies_to(*other, kind))
+    };
+    let mut acls = Vec::new();
     for principal in &args.principal {
-        if principal.parse::<security::Principal>().is_err() {
-            return Err(Failure::usage(format!(
-                "{principal:?}: expected a principal as TYPE:NAME, such as User:alice"
-            )));
-        }
+        let principal: Principal = principal.parse().map_err(|_| {
+            Failure::usage(format!("{principal:?}: expected a principal as TYPE:NAME, such as User:alice"))
+        })?;
         for operation in &args.operation {
-            for (kind, name, pattern) in &args.resource {
-                let (name, pattern) = name_and_pattern(name, *pattern, args.literal);
-                creations.push(AclCreation {
-                    resource_type: kind.code(),
-                    resource_name: name.as_str().into(),
-                    resource_pattern_type: pattern.code(),
-                    principal: principal.as_str().into(),
-                    host: args.host.as_str().into(),
-                    operation: operation.code(),
-                    permission_type: permission.code(),
-                    ..AclCreation::default()
-                });
-            }
+            let resources = args.resource.iter().filter(|(kind, ..)| is_meant(*operation, *kind));
+            acls.extend(resources.map(|(kind, name, pattern)| Acl {
+                resource_type: *kind,
+                resource_name: name.as_str().into(),
+                pattern_type: *pattern,
+                principal: principal.clone(),
+                host: HostPattern::new(&args.host),
+                operation: *operation,
+                permission: if args.deny { Permission::Deny } else { Permission::Allow },
+            }));
         }
     }
-    let items = creations.iter().map(|acl| {
-        let resource = (acl.resource_type, &*acl.resource_name, acl.resource_pattern_type);
-        let (principal, host) = (&*acl.principal, &*acl.host);
-        Acl { resource, principal, host, operation: acl.operation, permission: acl.permission_type }.item()
-    });
-    let items: Vec<Value> = items.collect();
-    if session.common.dry_run {
-        return Ok(Outcome::table(COLUMNS, items));
-    }
-    let (mut made, mut failures) = (Vec::new(), Vec::new());
-    for (item, created) in items.into_iter().zip(acls::create(&session.cluster, creations).await?) {
-        match created {
-            Ok(()) => made.push(item),
-            Err(error) => failures.push(error),
-        }
-    }
-    Ok(failures.into_iter().fold(Outcome::table(COLUMNS, made), Outcome::failed))
+    apply(session, plans::acl::creation(&session.cluster, acls).await?).await
 }
 
 async fn delete(session: &Session, args: &FilterArgs) -> Result<Outcome, Failure> {
@@ -249,15 +227,29 @@ async fn delete(session: &Session, args: &FilterArgs) -> Result<Outcome, Failure
         let message = "select the ACLs with --principal, --operation, --resource or --host";
         return Err(Failure::usage(message.to_owned()));
     }
-    let found = matching(session, args).await?;
-    if found.is_empty() || !session.confirm_destructive(&format!("Delete {}?", plural(found.len(), "ACL")))? {
-        return Ok(Outcome::table(COLUMNS, found));
+    let request = args.request();
+    let filter = AclFilter::new(
+        (request.resource_type_filter, request.resource_name_filter.as_deref(), request.pattern_type_filter),
+        (args.principal.as_deref(), args.host.as_deref(), request.operation, request.permission_type),
+    );
+    let filter = filter.map_err(|error| Failure::usage(error.to_string()))?;
+    let is_selected = |acl: &Acl| filter.matches(acl);
+    apply(session, plans::acl::deletion(&session.cluster, &is_selected, &args.widest_grants()).await?).await
+}
+
+/// Lists the changed ACLs, and says what access there is afterwards.
+async fn apply(session: &Session, change: AclChange) -> Result<Outcome, Failure> {
+    let (results, access, heading) = if session.approve(&change.plan)? {
+        let applied = change.apply(&session.cluster).await?;
+        (applied.results, applied.access, "now")
+    } else {
+        (vec![Ok(()); change.acls.len()], change.access, "afterwards")
+    };
+    let changed = change.acls.iter().zip(&results).filter(|(_, result)| result.is_ok());
+    let mut outcome = Outcome::table(COLUMNS, changed.map(|(acl, _)| item(acl)).collect());
+    results.into_iter().filter_map(Result::err).for_each(|error| outcome.fail(error));
+    if !session.common.quiet {
+        access.iter().for_each(|sentence| outcome.note(&format!("{heading}: {sentence}")));
     }
-    let deleted = acls::delete(&session.cluster, vec![filter(args).into()]).await?;
-    let items = deleted.iter().map(|acl| {
-        let resource = (acl.resource_type, &*acl.resource_name, acl.pattern_type);
-        let (principal, host) = (&*acl.principal, &*acl.host);
-        Acl { resource, principal, host, operation: acl.operation, permission: acl.permission_type }.item()
-    });
-    Ok(Outcome::table(COLUMNS, items.collect()))
+    Ok(outcome)
 }

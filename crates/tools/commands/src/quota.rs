@@ -122,18 +122,18 @@ async fn alter(
     whose: &EntityArgs,
     values: Vec<(String, Option<f64>)>,
 ) -> Result<Outcome, Failure> {
-    let is_dry_run = session.common.dry_run;
     let keys: Vec<&str> = values.iter().map(|(key, _)| key.as_str()).collect();
-    let altered = quotas::alter(&session.cluster, &whose.entity(), &values, is_dry_run).await;
-    altered.map_err(|error| KnownKeys::of_quotas().explain(error.into(), &keys))?;
+    let explain = |failure: Failure| KnownKeys::of_quotas().explain(failure, &keys);
+    let change = plans::quota::change(&session.cluster, whose.entity(), values.clone()).await;
+    let mut change = change.map_err(|error| explain(error.into()))?;
+    let is_applied = session.approve(&change.plan).map_err(explain)?;
+    if is_applied {
+        change.apply(&session.cluster).await?;
+    }
     let mut outcome = Outcome::default();
-    for (key, value) in values {
-        let verb = if is_dry_run { "would be" } else { "is" };
-        let description = value.map_or_else(|| "not limited".to_owned(), |value| value.to_string());
-        outcome.done(
-            &format!("{key} {verb} {description}"),
-            json!({ "key": key, "value": value, "altered": !is_dry_run }),
-        );
+    for (line, (key, value)) in change.effects(if is_applied { "is" } else { "would be" }).iter().zip(&values)
+    {
+        outcome.done(line, json!({ "key": key, "value": value, "altered": is_applied }));
     }
     Ok(outcome)
 }

@@ -4,7 +4,8 @@ use std::io::{self, BufRead as _, IsTerminal as _};
 use std::process::ExitCode;
 
 use clap::{Args, Subcommand};
-use client::admin::users::{self, ScramCredential};
+use client::admin::users;
+use plans::user::{PasswordChange, PasswordOptions};
 use security::scram::{ITERATIONS_MAX, ITERATIONS_MIN, ScramMechanism};
 use serde_json::json;
 
@@ -16,10 +17,13 @@ pub(crate) enum UserVerb {
     /// List users that have SCRAM credentials
     #[command(visible_alias = "ls")]
     List(PlainArgs),
-    /// Create a user or change a password; the password is read from stdin
-    #[command(visible_alias = "passwd", after_help = "Examples:\n  ottla user create alice < password.txt")]
-    Create(CreateArgs),
-    /// Delete a user's SCRAM credentials
+    /// Create a user; the password is read from stdin
+    #[command(after_help = "Examples:\n  ottla user create alice < password.txt")]
+    Create(PasswordArgs),
+    /// Replace a user's password in all of its mechanisms; the password is read from stdin
+    #[command(after_help = "Examples:\n  ottla user passwd alice < password.txt")]
+    Passwd(PasswordArgs),
+    /// Delete a user, which ends its connections and delegation tokens
     #[command(visible_alias = "rm")]
     Delete(DeleteArgs),
 }
@@ -31,14 +35,14 @@ pub(crate) struct PlainArgs {
 }
 
 #[derive(Args, Debug)]
-pub(crate) struct CreateArgs {
+pub(crate) struct PasswordArgs {
     user: String,
-    /// SCRAM-SHA-512 or SCRAM-SHA-256
-    #[arg(long, default_value = "SCRAM-SHA-512", value_parser = mechanism)]
-    mechanism: ScramMechanism,
-    /// The SCRAM iteration count; higher values slow down password guessing
-    #[arg(long, default_value_t = ScramCredential::ITERATIONS, value_parser = clap::value_parser!(i32).range(i64::from(ITERATIONS_MIN)..=i64::from(ITERATIONS_MAX)))]
-    iterations: i32,
+    /// A mechanism to add: SCRAM-SHA-512 or SCRAM-SHA-256 [default: the strongest that a listener offers, if the user has none]
+    #[arg(long, value_parser = mechanism)]
+    mechanism: Option<ScramMechanism>,
+    /// The SCRAM iteration count; higher values slow down password guessing [default: 8192, or the user's if that is higher]
+    #[arg(long, value_parser = clap::value_parser!(i32).range(i64::from(ITERATIONS_MIN)..=i64::from(ITERATIONS_MAX)))]
+    iterations: Option<i32>,
     #[command(flatten)]
     common: Common,
 }
@@ -58,6 +62,7 @@ pub(crate) fn run(verb: UserVerb) -> ExitCode {
     match verb {
         UserVerb::List(args) => args.common.run("user list", list),
         UserVerb::Create(args) => args.common.clone().run("user create", async |s| create(s, &args).await),
+        UserVerb::Passwd(args) => args.common.clone().run("user passwd", async |s| passwd(s, &args).await),
         UserVerb::Delete(args) => args.common.clone().run("user delete", async |s| delete(s, &args).await),
     }
 }
@@ -65,11 +70,7 @@ pub(crate) fn run(verb: UserVerb) -> ExitCode {
 const COLUMNS: &[Column] = &[col("USER", "user"), col("MECHANISMS", "mechanisms")];
 
 fn name_of(id: i8) -> &'static str {
-    match id {
-        1 => "SCRAM-SHA-256",
-        2 => "SCRAM-SHA-512",
-        _ => "unknown",
-    }
+    ScramMechanism::from_id(id).map_or("unknown", ScramMechanism::name)
 }
 
 async fn list(session: &Session) -> Result<Outcome, Failure> {
@@ -83,9 +84,34 @@ async fn list(session: &Session) -> Result<Outcome, Failure> {
     Ok(Outcome::table(COLUMNS, users.iter().map(item).collect()))
 }
 
-async fn create(session: &Session, args: &CreateArgs) -> Result<Outcome, Failure> {
+impl PasswordArgs {
+    fn options(&self) -> PasswordOptions<'_> {
+        PasswordOptions { user: &self.user, mechanism: self.mechanism, iterations: self.iterations }
+    }
+}
+
+async fn create(session: &Session, args: &PasswordArgs) -> Result<Outcome, Failure> {
+    let password = read_password(&args.user)?;
+    let change = plans::user::creation(&session.cluster, args.options()).await?;
+    set_password(session, &args.user, &change, &password).await.map_err(|failure| {
+        let is_unasked = failure.code == "USAGE";
+        if is_unasked {
+            failure.with_hint("ottla user passwd changes a password without asking")
+        } else {
+            failure
+        }
+    })
+}
+
+async fn passwd(session: &Session, args: &PasswordArgs) -> Result<Outcome, Failure> {
+    let password = read_password(&args.user)?;
+    let change = plans::user::password_change(&session.cluster, args.options()).await?;
+    set_password(session, &args.user, &change, &password).await
+}
+
+fn read_password(user: &str) -> Result<String, Failure> {
     if io::stdin().is_terminal() {
-        print_stderr(&format!("Password for {} (visible as you type):", crate::ui::escape(&args.user)));
+        print_stderr(&format!("Password for {} (visible as you type):", crate::ui::escape(user)));
     }
     let mut password = String::new();
     let read = plain_text::Reader::new(io::stdin().lock(), None).read_line(&mut password);
@@ -99,35 +125,39 @@ async fn create(session: &Session, args: &CreateArgs) -> Result<Outcome, Failure
             "the password is empty: it is read from the first line of stdin".to_owned(),
         ));
     }
-    let mut outcome = Outcome::default();
-    if !session.common.dry_run {
-        let credential = ScramCredential::new(&args.user, args.mechanism, password, args.iterations);
-        for (_, altered) in users::alter(&session.cluster, &[credential], &[]).await? {
-            altered?;
-        }
+    Ok(password.to_owned())
+}
+
+async fn set_password(
+    session: &Session,
+    user: &str,
+    change: &PasswordChange,
+    password: &str,
+) -> Result<Outcome, Failure> {
+    let is_applied = session.approve(&change.plan)?;
+    if is_applied {
+        change.apply(&session.cluster, change.salt(password)).await?;
     }
-    let verb = if session.common.dry_run { "would get" } else { "has" };
-    let line = format!("{} {verb} a password for {}", args.user, args.mechanism.name());
-    outcome.done(&line, json!({ "user": args.user, "created": !session.common.dry_run }));
+    let verb = if is_applied { "has" } else { "would get" };
+    let new = if change.is_new_user { "" } else { "new " };
+    let item = json!({
+        "user": user,
+        "created": is_applied && change.is_new_user,
+        "changed": is_applied && !change.is_new_user,
+    });
+    let mut outcome = Outcome::default();
+    outcome.done(&format!("{user} {verb} a {new}password for {}", change.mechanisms()), item);
     Ok(outcome)
 }
 
 async fn delete(session: &Session, args: &DeleteArgs) -> Result<Outcome, Failure> {
-    let known = users::describe(&session.cluster).await?;
-    let Some(user) = known.iter().find(|user| user.user == *args.user) else {
-        return Err(Failure::new("RESOURCE_NOT_FOUND", format!("user {} does not exist", args.user)));
-    };
-    let mechanisms =
-        user.credential_infos.iter().filter_map(|info| ScramMechanism::from_name(name_of(info.mechanism)));
-    let deleted: Vec<(String, ScramMechanism)> = mechanisms.map(|m| (args.user.clone(), m)).collect();
-    let is_confirmed = session.confirm_destructive(&format!("Delete user {}?", args.user))?;
-    if is_confirmed {
-        for (_, altered) in users::alter(&session.cluster, &[], &deleted).await? {
-            altered?;
-        }
-    }
+    let deletion = plans::user::deletion(&session.cluster, &args.user).await?;
     let mut outcome = Outcome::default();
-    let verb = if is_confirmed { "deleted" } else { "would delete" };
-    outcome.done(&format!("{verb} {}", args.user), json!({ "user": args.user, "deleted": is_confirmed }));
+    let is_applied = session.approve(&deletion.plan)?;
+    if is_applied && let Some(remainder) = deletion.apply(&session.cluster).await? {
+        outcome.note(&format!("warning: {remainder}"));
+    }
+    let verb = if is_applied { "deleted" } else { "would delete" };
+    outcome.done(&format!("{verb} {}", args.user), json!({ "user": args.user, "deleted": is_applied }));
     Ok(outcome)
 }

@@ -71,8 +71,8 @@ impl Identity {
         self.login.as_ref().map(|_| &*self.principal.name)
     }
 
-    /// Returns whether the session is too old, or its credential has expired, or been changed or deleted. Brokers do not
-    /// close a connection for that.
+    /// Returns whether the session is too old, or its credential has expired, or been changed or deleted. Brokers close
+    /// a connection only if its user is deleted.
     pub(crate) fn has_ended(&self, options: &Options) -> bool {
         self.login.as_ref().is_some_and(|login| {
             login.at.elapsed() >= options.session_max

@@ -1,5 +1,6 @@
 //! The pages, one per file. Each queries the brokers, and a pure function turns the responses into JSON.
 
+mod access_plan;
 pub(crate) mod acls;
 pub(crate) mod brokers;
 pub(crate) mod charts;

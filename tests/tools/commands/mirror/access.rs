@@ -356,7 +356,9 @@ fn an_import_that_would_lose_a_deny_copies_no_acl() {
             west.refuses(&format!("{import}{more}"), "would have no effect");
         }
         assert_eq!(west.says("acl list -o name") + &west.says("role list -o name"), "");
-        east.says("acl delete --principal Group:guests --yes");
+        if denied.starts_with("Group:") {
+            east.says(&format!("acl delete --principal {denied} --yes"));
+        }
     }
     let (_target, north) = start(&with_groups);
     north.says(&import);

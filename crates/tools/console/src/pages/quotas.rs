@@ -1,6 +1,7 @@
 //! Quotas on byte rates, request time, controller mutations and connections.
 
 use client::admin::quotas as client_quotas;
+use plans::quota::QuotaChange;
 use protocol::messages::describe_client_quotas::EntryData;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
@@ -8,6 +9,7 @@ use serde_json::{Map, Value, json};
 use crate::answer::{Failure, Page};
 use crate::command::{Command, all_of};
 use crate::missing::Missing;
+use crate::pages::access_plan;
 use crate::user::User;
 
 const DEFAULT: &str = "default";
@@ -42,16 +44,25 @@ pub(crate) async fn quotas(user: &User) -> Result<Value, Failure> {
 
 /// Sets and removes limits.
 pub(crate) async fn alter(user: &User, quota: &Quota) -> Result<Page, Failure> {
-    let limits = quota.checked()?;
-    let entity = quota.of.iter().map(|part| (part.kind.clone(), part.name.clone())).collect();
-    client_quotas::alter(&user.controllers, &entity, &limits, false).await?;
-    Ok(Page::new(json!({ "done": true }), command(user, quota, &limits), Missing::default()))
+    let (mut change, command) = plan(user, quota).await?;
+    change.apply(&user.controllers).await?;
+    let body = json!({ "done": true, "limits": change.effects("is"), "warnings": change.plan.warnings });
+    Ok(Page::new(body, command, Missing::default()))
 }
 
-/// Returns the equivalent command without changing anything.
-pub(crate) fn preview(user: &User, quota: &Quota) -> Result<Page, Failure> {
+pub(crate) async fn preview(user: &User, quota: &Quota) -> Result<Page, Failure> {
+    let (change, command) = plan(user, quota).await?;
+    Ok(access_plan::preview(&change.plan, json!({ "limits": change.effects("would be") }), command))
+}
+
+/// Returns the change and its command.
+async fn plan(user: &User, quota: &Quota) -> Result<(QuotaChange, String), Failure> {
     let limits = quota.checked()?;
-    Ok(Page::new(json!({}), command(user, quota, &limits), Missing::default()))
+    let command = command(user, quota, &limits);
+    let entity = quota.of.iter().map(|part| (part.kind.clone(), part.name.clone())).collect();
+    let change = plans::quota::change(&user.controllers, entity, limits).await?;
+    access_plan::check(&change.plan)?;
+    Ok((change, command))
 }
 
 impl Quota {
@@ -74,8 +85,8 @@ impl Quota {
                 part.kind
             )));
         }
-        if self.of.is_empty() || self.limits.is_empty() {
-            return Err(Failure::bad("specify an entity and at least one limit"));
+        if !(1..=2).contains(&self.of.len()) || self.limits.is_empty() {
+            return Err(Failure::bad("specify an entity of one or two parts, and at least one limit"));
         }
         let limit = |(key, value): (&String, &Value)| match value {
             Value::Null => Ok((key.clone(), None)),

@@ -2,11 +2,13 @@
 
 mod change;
 
-pub(crate) use change::{delete, preview_deletion, preview_password, set_password};
+pub(crate) use change::{PasswordVerb, delete, preview_deletion, preview_password, set_password};
 
 use std::collections::BTreeMap;
 
 use client::admin::users::describe_named;
+use plans::user::{MECHANISMS, offered_mechanisms};
+use security::scram::ScramMechanism;
 use serde_json::{Value, json};
 
 use crate::answer::{Failure, Page};
@@ -17,11 +19,15 @@ use crate::user::User;
 
 pub(crate) async fn page(user: &User) -> Result<Page, Failure> {
     let mut missing = Missing::default();
-    let (users, quotas) = tokio::join!(users(user), quotas(user));
+    let (users, quotas, offered) = tokio::join!(users(user), quotas(user), offered_mechanisms(&user.cluster));
+    // Users may be created before a listener offers SCRAM. The plan warns of that.
+    let offered = offered.ok().filter(|offered| !offered.is_empty()).unwrap_or_else(|| MECHANISMS.to_vec());
+    let mechanisms: Vec<&str> = offered.into_iter().map(ScramMechanism::name).collect();
     let mut part = |what: &str, part: Result<Value, Failure>| {
         part.map_err(|error| missing.add(what, error)).unwrap_or_default()
     };
-    let body = json!({ "users": part("users", users), "quotas": part("quotas", quotas) });
+    let body =
+        json!({ "users": part("users", users), "quotas": part("quotas", quotas), "mechanisms": mechanisms });
     Ok(Page::new(body, all_of(["user list", "quota list"].map(|verb| user.ottla_command(verb))), missing))
 }
 

@@ -1,58 +1,79 @@
 //! Creates and deletes ACLs. A deletion removes exactly the ACLs that were shown.
 
-use client::admin::acls;
-use protocol::messages::create_acls::AclCreation;
-use protocol::messages::delete_acls::DeleteAclsFilter;
-use security::Principal;
-use security::acl::{CLUSTER_NAME, Operation, PatternType, Permission, ResourceType};
+use std::collections::HashSet;
+
+use plans::acl::{AclChange, describe};
+use security::acl::{Acl, CLUSTER_NAME, HostPattern, PatternType, Permission, ResourceType};
 use serde_json::json;
 
 use super::{Rule, words};
 use crate::answer::{Failure, Page};
 use crate::command::Command;
 use crate::missing::Missing;
+use crate::pages::access_plan;
 use crate::user::User;
 
 /// Maximum number of ACLs per request.
 const RULES_MAX: usize = 1000;
 
 pub(crate) async fn create(user: &User, rules: Vec<Rule>) -> Result<Page, Failure> {
-    let rules = checked(&rules)?;
-    let creations = rules.iter().map(CheckedRule::creation).collect();
-    let mut missing = Missing::default();
-    for (rule, created) in rules.iter().zip(acls::create(&user.controllers, creations).await?) {
-        match created {
-            Ok(()) => {}
-            // Nothing was created, so fail the whole request.
-            Err(error) if rules.len() == 1 => return Err(error.into()),
-            Err(error) => missing.add(rule.text(), Failure::from(error)),
-        }
-    }
-    Ok(Page::new(json!({ "done": missing.is_empty() }), command(user, Verb::Add, &rules), missing))
+    apply(user, Verb::Add, &rules).await
 }
 
 pub(crate) async fn delete(user: &User, rules: Vec<Rule>) -> Result<Page, Failure> {
-    let rules = checked(&rules)?;
-    let filters = rules.iter().map(CheckedRule::filter).collect();
-    let deleted = acls::delete(&user.controllers, filters).await?;
-    let body = json!({ "done": !deleted.is_empty(), "deleted": deleted.len() });
-    Ok(Page::new(body, command(user, Verb::Remove, &rules), Missing::default()))
+    apply(user, Verb::Remove, &rules).await
 }
 
-/// Returns the equivalent command without changing anything.
-pub(crate) fn preview_creation(user: &User, rules: &[Rule]) -> Result<Page, Failure> {
-    preview(user, Verb::Add, rules)
+pub(crate) async fn preview_creation(user: &User, rules: Vec<Rule>) -> Result<Page, Failure> {
+    preview(user, Verb::Add, &rules).await
 }
 
-/// Returns the equivalent command without changing anything.
-pub(crate) fn preview_deletion(user: &User, rules: &[Rule]) -> Result<Page, Failure> {
-    preview(user, Verb::Remove, rules)
+pub(crate) async fn preview_deletion(user: &User, rules: Vec<Rule>) -> Result<Page, Failure> {
+    preview(user, Verb::Remove, &rules).await
 }
 
-fn preview(user: &User, verb: Verb, rules: &[Rule]) -> Result<Page, Failure> {
-    let rules = checked(rules)?;
-    let description: Vec<String> = rules.iter().map(CheckedRule::text).collect();
-    Ok(Page::new(json!({ "rules": description }), command(user, verb, &rules), Missing::default()))
+async fn plan(user: &User, verb: Verb, rules: &[Rule]) -> Result<AclChange, Failure> {
+    if rules.is_empty() || rules.len() > RULES_MAX {
+        return Err(Failure::bad(format!("{} ACLs: send 1 to {RULES_MAX} at once", rules.len())));
+    }
+    let acls = rules.iter().map(parse).collect::<Result<Vec<Acl>, _>>()?;
+    let change = match verb {
+        Verb::Add => plans::acl::creation(&user.controllers, acls).await?,
+        Verb::Remove => {
+            let shown: HashSet<&Acl> = acls.iter().collect();
+            plans::acl::deletion(&user.controllers, &|acl| shown.contains(acl), &acls).await?
+        }
+    };
+    access_plan::check(&change.plan)?;
+    Ok(change)
+}
+
+async fn preview(user: &User, verb: Verb, rules: &[Rule]) -> Result<Page, Failure> {
+    let change = plan(user, verb, rules).await?;
+    Ok(access_plan::preview(
+        &change.plan,
+        json!({ "access": change.access }),
+        command(user, verb, &change.acls),
+    ))
+}
+
+async fn apply(user: &User, verb: Verb, rules: &[Rule]) -> Result<Page, Failure> {
+    let change = plan(user, verb, rules).await?;
+    let applied = change.apply(&user.controllers).await?;
+    let mut missing = Missing::default();
+    let mut changed = 0;
+    for (acl, result) in change.acls.iter().zip(applied.results) {
+        match result {
+            Ok(()) => changed += 1,
+            // Nothing was changed, so fail the whole request.
+            Err(error) if change.acls.len() == 1 => return Err(error.into()),
+            Err(error) => missing.add(describe(acl), Failure::from(error)),
+        }
+    }
+    let mut body =
+        json!({ "done": missing.is_empty(), "access": applied.access, "warnings": change.plan.warnings });
+    body[if matches!(verb, Verb::Add) { "created" } else { "deleted" }] = changed.into();
+    Ok(Page::new(body, command(user, verb, &change.acls), missing))
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -61,133 +82,74 @@ enum Verb {
     Remove,
 }
 
-/// A validated rule.
-#[derive(Debug)]
-struct CheckedRule<'a> {
-    rule: &'a Rule,
-    kind: ResourceType,
-    operation: Operation,
-}
-
-fn checked(rules: &[Rule]) -> Result<Vec<CheckedRule<'_>>, Failure> {
-    if rules.is_empty() || rules.len() > RULES_MAX {
-        return Err(Failure::bad(format!("{} ACLs: send 1 to {RULES_MAX} at once", rules.len())));
-    }
-    rules.iter().map(CheckedRule::new).collect()
-}
-
-impl<'a> CheckedRule<'a> {
-    fn new(rule: &'a Rule) -> Result<Self, Failure> {
-        let kind = words::resource(&rule.kind).ok_or_else(|| {
-            Failure::bad(format!("kind: {:?} is invalid, expected topic, group, cluster …", rule.kind))
-        })?;
-        let operation = words::operation(&rule.operation).ok_or_else(|| {
-            Failure::bad(format!(
-                "operation: {:?} is invalid, expected read, write, everything …",
-                rule.operation
-            ))
-        })?;
-        if rule.principal.parse::<Principal>().is_err() {
-            let description =
-                format!("principal: {:?}: expected TYPE:NAME, such as User:alice", rule.principal);
-            return Err(Failure::bad(description));
-        }
-        if rule.name.is_empty() && kind != ResourceType::Cluster {
+fn parse(rule: &Rule) -> Result<Acl, Failure> {
+    let resource_type = words::resource(&rule.kind).ok_or_else(|| {
+        Failure::bad(format!("kind: {:?} is invalid, expected topic, group, cluster …", rule.kind))
+    })?;
+    let operation = words::operation(&rule.operation).ok_or_else(|| {
+        Failure::bad(format!(
+            "operation: {:?} is invalid, expected read, write, everything …",
+            rule.operation
+        ))
+    })?;
+    let principal = rule.principal.parse().map_err(|_| {
+        Failure::bad(format!("principal: {:?}: expected TYPE:NAME, such as User:alice", rule.principal))
+    })?;
+    let name = match (resource_type, rule.name.as_str()) {
+        (ResourceType::Cluster, "") => CLUSTER_NAME,
+        (_, "") => {
             return Err(Failure::bad(format!(
                 "name: the name of the {} is missing; * matches all",
                 rule.kind
             )));
         }
-        Ok(Self { rule, kind, operation })
-    }
+        (_, name) => name,
+    };
+    Ok(Acl {
+        resource_type,
+        resource_name: name.into(),
+        pattern_type: if rule.is_prefix { PatternType::Prefixed } else { PatternType::Literal },
+        principal,
+        host: HostPattern::new(&rule.host),
+        operation,
+        permission: if rule.may { Permission::Allow } else { Permission::Deny },
+    })
+}
 
-    fn name(&self) -> &str {
-        if self.kind == ResourceType::Cluster { CLUSTER_NAME } else { &self.rule.name }
-    }
-
-    fn pattern(&self) -> PatternType {
-        if self.rule.is_prefix { PatternType::Prefixed } else { PatternType::Literal }
-    }
-
-    fn creation(&self) -> AclCreation {
-        let permission = if self.rule.may { Permission::Allow } else { Permission::Deny };
-        AclCreation {
-            resource_type: self.kind.code(),
-            resource_name: self.name().into(),
-            resource_pattern_type: self.pattern().code(),
-            principal: (&*self.rule.principal).into(),
-            host: (&*self.rule.host).into(),
-            operation: self.operation.code(),
-            permission_type: permission.code(),
-            ..AclCreation::default()
-        }
-    }
-
-    /// Returns a filter that matches exactly this ACL.
-    fn filter(&self) -> DeleteAclsFilter {
-        let acl = self.creation();
-        DeleteAclsFilter {
-            resource_type_filter: acl.resource_type,
-            resource_name_filter: Some(acl.resource_name),
-            pattern_type_filter: acl.resource_pattern_type,
-            principal_filter: Some(acl.principal),
-            host_filter: Some(acl.host),
-            operation: acl.operation,
-            permission_type: acl.permission_type,
-            ..DeleteAclsFilter::default()
-        }
-    }
-
-    fn text(&self) -> String {
-        let Rule { principal, may, kind, is_prefix, host, .. } = self.rule;
-        let verb = if *may { "may" } else { "may not" };
-        let operation = match self.operation {
-            Operation::All => "do everything",
-            other => words::of_operation(other.code()),
-        };
-        let of = match (self.kind, self.name()) {
-            (ResourceType::Cluster, _) => "the cluster".to_owned(),
-            (_, "*") => format!("every {kind}"),
-            (_, name) if *is_prefix => format!("every {kind} that begins with {name}"),
-            (_, name) => format!("{kind} {name}"),
-        };
-        let from = if host == "*" { String::new() } else { format!(" from {host}") };
-        format!("{principal} {verb} {operation}: {of}{from}")
-    }
-
-    /// Returns the `ottla acl` command without its `--operation` options.
-    fn options(&self, user: &User, verb: Verb) -> Command {
-        let command = user.ottla_command(match verb {
-            Verb::Add => "acl create",
-            Verb::Remove => "acl delete",
-        });
-        let (kind, name) = (self.kind.title().to_lowercase(), self.name());
-        let resource = match self.kind {
-            ResourceType::Cluster => kind,
-            _ => format!("{kind}:{name}{}", if self.rule.is_prefix { "*" } else { "" }),
-        };
-        let command = command.option("--principal", &self.rule.principal).option("--resource", &resource);
-        let looks_like_prefix = !self.rule.is_prefix && name != "*" && name.ends_with('*');
-        let command = if looks_like_prefix { command.with("--literal") } else { command };
-        // An option that `acl delete` is not given matches every value.
-        let command = match (verb, &*self.rule.host) {
-            (Verb::Add, "*") => command,
-            (_, host) => command.option("--host", host),
-        };
-        match (verb, self.rule.may) {
-            (_, false) => command.with("--deny"),
-            (Verb::Remove, true) => command.with("--allow"),
-            (Verb::Add, true) => command,
-        }
+/// Returns the `ottla acl` command without its `--operation` options.
+fn options(user: &User, verb: Verb, acl: &Acl) -> Command {
+    let command = user.ottla_command(match verb {
+        Verb::Add => "acl create",
+        Verb::Remove => "acl delete",
+    });
+    let kind = acl.resource_type.title().to_lowercase();
+    let name = &*acl.resource_name;
+    let is_prefix = acl.pattern_type == PatternType::Prefixed;
+    let resource = match acl.resource_type {
+        ResourceType::Cluster => kind,
+        _ => format!("{kind}:{name}{}", if is_prefix { "*" } else { "" }),
+    };
+    let command = command.option("--principal", &acl.principal.to_string()).option("--resource", &resource);
+    let looks_like_prefix = !is_prefix && name != "*" && name.ends_with('*');
+    let command = if looks_like_prefix { command.with("--literal") } else { command };
+    // An option that `acl delete` is not given matches every value.
+    let command = match (verb, acl.host.as_str()) {
+        (Verb::Add, "*") => command,
+        (_, host) => command.option("--host", host),
+    };
+    match (verb, acl.permission) {
+        (_, Permission::Deny) => command.with("--deny"),
+        (Verb::Remove, Permission::Allow) => command.with("--allow"),
+        (Verb::Add, Permission::Allow) => command,
     }
 }
 
-/// Builds the commands. Rules that differ only in their operation are created by one.
-fn command(user: &User, verb: Verb, rules: &[CheckedRule<'_>]) -> String {
+/// Builds the commands. ACLs that differ only in their operation are created by one.
+fn command(user: &User, verb: Verb, acls: &[Acl]) -> String {
     let mut calls: Vec<(String, String)> = Vec::new();
-    for rule in rules {
-        let options = String::from(rule.options(user, verb));
-        let operation = format!(" --operation {}", rule.operation.title());
+    for acl in acls {
+        let options = String::from(options(user, verb, acl));
+        let operation = format!(" --operation {}", acl.operation.title());
         match calls.iter_mut().find(|(known, _)| matches!(verb, Verb::Add) && *known == options) {
             Some((_, operations)) => operations.push_str(&operation),
             None => calls.push((options, operation)),
@@ -202,27 +164,22 @@ fn command(user: &User, verb: Verb, rules: &[CheckedRule<'_>]) -> String {
 mod tests {
     use super::*;
 
-    fn rule(body: serde_json::Value) -> Result<String, String> {
-        let rule: Rule = serde_json::from_value(body).map_err(|error| error.to_string())?;
-        CheckedRule::new(&rule).map(|rule| rule.text()).map_err(|failure| failure.to_string())
-    }
-
     #[test]
-    fn rules_are_summarized_and_errors_name_the_field() {
-        let good =
-            json!({ "principal": "User:a", "may": true, "operation": "read", "kind": "topic", "name": "t" });
+    fn rules_are_parsed_and_errors_name_the_field() {
         let with = |field: &str, value: serde_json::Value| {
-            let mut changed = good.clone();
-            changed[field] = value;
-            rule(changed)
+            let mut body = json!({ "principal": "User:a", "may": true, "operation": "read", "kind": "topic", "name": "t" });
+            body[field] = value;
+            let rule: Rule = serde_json::from_value(body).map_err(|error| error.to_string())?;
+            parse(&rule).map(|acl| describe(&acl)).map_err(|failure| failure.to_string())
         };
-        assert_eq!(rule(good.clone()).as_deref(), Ok("User:a may read: topic t"));
-        assert_eq!(
-            with("is_prefix", true.into()).as_deref(),
-            Ok("User:a may read: every topic that begins with t")
-        );
-        assert_eq!(with("kind", "cluster".into()).as_deref(), Ok("User:a may read: the cluster"));
-        assert_eq!(with("operation", "All".into()).as_deref(), Ok("User:a may do everything: topic t"));
+        for (field, value, expected) in [
+            ("may", json!(false), "denies User:a Read on topic:t"),
+            ("is_prefix", json!(true), "allows User:a Read on topic:t*"),
+            ("kind", json!("cluster"), "allows User:a Read on cluster"),
+            ("operation", json!("All"), "allows User:a All on topic:t"),
+        ] {
+            assert_eq!(with(field, value), Ok(format!("the ACL that {expected}")));
+        }
         for (field, value, description) in [
             ("principal", json!("alice"), "User:alice"),
             ("operation", json!("fly"), "operation: \"fly\""),

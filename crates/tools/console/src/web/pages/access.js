@@ -5,7 +5,7 @@ import { address, el, text } from '/assets/dom.js';
 import { count, size } from '/assets/format.js';
 import { empty, mark, table } from '/assets/parts.js';
 import { allow } from '/assets/pages/allow.js';
-import { password, quota } from '/assets/pages/limits.js';
+import { newUser, password, quota } from '/assets/pages/limits.js';
 
 export const acls = {
   title: () => 'ACLs',
@@ -21,14 +21,14 @@ export const acls = {
   },
 };
 
-const describeAcl = (row) => el('strong', null, text(row.principal), ` ${row.may ? 'may' : 'may not'} ${row.operation === 'everything' ? 'do everything' : row.operation}: ${row.kind} `, text(row.name), row.is_prefix && '…');
+const describeAcl = (row) => el('strong', null, text(row.principal), ` ${row.may ? 'may' : 'may not'} ${row.operation === 'everything' ? 'do everything' : row.operation}: ${row.kind} `, text(row.name), row.is_prefix && '…', row.host !== '*' && [' from ', text(row.host)]);
 
 const ACLS = [
   { label: 'Principal', by: (row) => row.principal, cell: (row) => text(row.principal) },
   { label: 'Permission', by: (row) => String(row.may), cell: (row) => (row.may ? mark('good', 'allow') : mark('bad', 'deny')) },
   { label: 'Operation', by: (row) => row.operation, cell: (row) => row.operation },
   { label: 'Resource type', by: (row) => row.kind, cell: (row) => row.kind },
-  { label: 'Name', by: (row) => row.name, cell: (row) => (row.name === '*' ? 'all' : [text(row.name), row.is_prefix && el('span', { class: 'quiet' }, ' (prefix)')]) },
+  { label: 'Name', by: (row) => row.name, cell: (row) => (row.name === '*' && !row.is_prefix ? 'all' : [text(row.name), row.is_prefix && el('span', { class: 'quiet' }, ' (prefix)')]) },
   { label: 'Host', by: (row) => row.host, cell: (row) => (row.host === '*' ? 'anywhere' : text(row.host)) },
 ];
 
@@ -38,6 +38,7 @@ export const users = {
   draw: (data, route) => [
     el('h2', null, 'SCRAM users'),
     data.users && table(route.keep, 'users', [...USERS, deleteUserColumn(route)], data.users, { search: (row) => row.name, hint: 'Search users', none: 'There are no SCRAM users. Users defined in a JAAS configuration or by certificates are not listed here.' }),
+    (route.keep.newUser ??= newUser(data.mechanisms, route)),
     (route.keep.password ??= password(route)),
     el('h2', null, 'Quotas'),
     data.quotas && table(route.keep, 'quotas', [...QUOTAS, deleteQuotaColumn(route)], data.quotas, { none: 'No quotas are set.' }),
@@ -47,7 +48,7 @@ export const users = {
 
 const deleteUserColumn = (route) => ({
   label: '', number: true,
-  cell: (row) => deleteButton(['Delete the passwords of ', el('strong', null, text(row.name)), '? Open connections stay authenticated. The ACLs and quotas of this user are kept.'],
+  cell: (row) => deleteButton(['Delete the user ', el('strong', null, text(row.name)), '? Its ACLs and quotas are kept.'],
     address('users', row.name, 'delete'), {}, route),
 });
 

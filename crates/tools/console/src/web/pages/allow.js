@@ -42,7 +42,7 @@ export function allow(data, route) {
   const rules = () => {
     const principal = user.value.includes(':') ? user.value : `User:${user.value}`;
     const rule = (operation, more) => ({ principal, may: true, kind: 'topic', name: name.value, is_prefix: prefix.checked, operation, ...more });
-    if (isOne()) return [rule(operation.value, { may: may.value === 'yes', kind: kind.value, host: host.value || '*' })];
+    if (isOne()) return [rule(operation.value, { may: may.value === 'yes', kind: kind.value, host: host.value || '*', ...(kind.value === 'cluster' && { name: '', is_prefix: false }) })];
     if (isRead()) return [rule('read'), rule('describe'), rule('read', { kind: 'group', name: group.value, is_prefix: false })];
     return [rule('write'), rule('describe'), rule('create')];
   };
@@ -50,9 +50,9 @@ export function allow(data, route) {
     title: 'Create ACLs', label: 'Create', path: '/acls', request: rules, open: data.acls.length === 0,
     fields: [field('User', user, '* for all users; or Group:NAME, Role:NAME'), field('Purpose', what), fields.may, fields.operation, fields.kind, fields.name, fields.group, fields.host,
       el('label', { class: 'check' }, prefix, ' treat the name as a prefix')],
-    done() {
+    done(response) {
       route.reload();
-      return ['Created: ', plural(rules().length, 'ACL'), ' for ', text(user.value), '.'];
+      return ['Created: ', plural(response.created, 'ACL'), ' for ', text(user.value), '.'];
     },
   });
 }
