@@ -58,7 +58,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
     ("record-codec", &["model", "protocol", "client", "schema-formats"]),
     ("query", &["model", "client", "schema-formats", "units", "values"]),
     ("redrive", &["model", "protocol", "config", "client", "query", "record-codec"]),
-    ("plans", &["model", "protocol", "security", "config", "client"]),
+    ("plans", &["model", "protocol", "security", "config", "client", "health"]),
     ("command-support", &["model", "config", "platform", "client", "plans", "query"]),
     (
         "record-commands",
@@ -164,6 +164,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
         "cli",
         &[
             "model",
+            "plans",
             "platform",
             "protocol",
             "storage",

@@ -326,7 +326,7 @@ fn a_restore_drill_changes_nothing_in_the_live_store() {
     let mut drill = BrokerProcess::start_on(dir.path(), &[FAST_TIERING, &[&read_only]].concat());
     assert_eq!(count(&mut drill.client(), 30), 30);
     produce(&mut drill.client(), TOPIC, 30);
-    drill.ottla(&["config", "set", "topic:orders", "retention.ms=1"]).succeeds();
+    drill.ottla(&["config", "set", "topic:orders", "retention.ms=1", "--yes"]).succeeds();
     until("the scan finds the live cluster's uploads", || {
         metric(&drill, "ottla_remote_unknown_objects") == newer
     });
@@ -394,7 +394,7 @@ fn a_restored_cluster_uploads_and_deletes_nothing_until_it_is_confirmed() {
 
     let restored = BrokerProcess::start_on(dir.path(), &store.settings(&[]));
     produce(&mut restored.client(), TOPIC, 30);
-    restored.ottla(&["config", "set", "topic:orders", "retention.ms=1"]).succeeds();
+    restored.ottla(&["config", "set", "topic:orders", "retention.ms=1", "--yes"]).succeeds();
     let restored = restored.stop_and_restart();
     until("the scan has run", || metric(&restored, "ottla_remote_unknown_objects") > 0);
     assert!(doctor(&restored).contains("KafkaRestoreUnconfirmed"));

@@ -37,7 +37,7 @@ impl Fixture {
     }
 
     fn set(&self, setting: &str) -> Finished {
-        self.broker.ottla(&["config", "set", &format!("topic:{TOPIC}"), setting]).run()
+        self.broker.ottla(&["config", "set", &format!("topic:{TOPIC}"), setting, "--yes"]).run()
     }
 
     /// Produces one record per batch, each containing its offset.

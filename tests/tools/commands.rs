@@ -1,9 +1,12 @@
 //! The `ottla` commands that act on a cluster, as used by people and by scripts.
 
+mod access;
 mod administration;
 mod answers;
 mod authentication;
+mod changes;
 mod consume;
+mod copy;
 mod debug_bundle;
 mod diagnosis;
 mod divergence;
@@ -14,8 +17,12 @@ mod groups;
 mod import;
 mod loading;
 mod mirror;
+mod placement;
+mod profiles;
+mod record_plans;
 mod records;
 mod relay;
+mod retention;
 mod scale;
 mod scaling;
 mod schemas;

@@ -182,8 +182,11 @@ fn deleting_the_topic_ends_a_throttled_wait_without_an_error(cluster: &Cluster) 
 fn an_impossible_decommission_is_refused(cluster: &Cluster) {
     cluster.client().create_topic(assigned_topic("everywhere", &[&[1, 2, 3]]));
     ottla(cluster, "cluster health --wait 1m").succeeds();
-    assert_fails(ottla(cluster, "broker decommission 3"), 2, "pass --yes");
-    assert_fails(ottla(cluster, "broker decommission 3 --dry-run"), 1, "everywhere-0: every other broker");
+    assert_fails(
+        ottla(cluster, "broker decommission 3 --dry-run"),
+        1,
+        "everywhere-0: 2 brokers would remain",
+    );
     assert_fails(ottla(cluster, "broker decommission 4 --dry-run"), 1, "static quorum");
     assert_fails(ottla(cluster, "broker decommission 3 9 --yes"), 1, "BROKER_ID_NOT_REGISTERED");
     assert_fails(ottla(cluster, "broker decommission 3 --yes"), 1, "cannot be decommissioned");
@@ -194,6 +197,8 @@ fn an_impossible_decommission_is_refused(cluster: &Cluster) {
 fn a_stuck_decommission_is_reported_and_cancelled(cluster: &Cluster) {
     // Only broker 2 could take the replica of t-2.
     ottla(cluster, "broker maintenance 2").succeeds();
+    assert_fails(ottla(cluster, "broker decommission 3"), 2, "pass --yes");
+    ottla(cluster, "broker decommission 3 --dry-run").succeeds();
     assert_eq!(item(cluster, "broker decommission 3 --yes --throttle 5MB")["mode"], "decommissioning");
     assert_eq!(item(cluster, "broker decommission 3")["throttle_bytes_per_second"], 5_000_000);
     until("the health check warns", || {

@@ -159,7 +159,7 @@ fn follow_prints_new_rows_and_refreshes_aggregates() {
     fixture.stdout_of(&["produce", "t", "-k", "a", "--value", "{\"n\": 10}"]);
     assert_eq!(rows.collect::<Vec<_>>(), [json!({ "n": 10 })]);
     assert!(sums.any(|envelope| envelope["items"] == json!([{ "n": 12 }])));
-    fixture.stdout_of(&["topic", "add-partitions", "t", "--by", "1"]);
+    fixture.stdout_of(&["topic", "add-partitions", "t", "--by", "1", "--yes"]);
     fixture.stdout_of(&["produce", "t", "--partition", "2", "-k", "c", "--value", "{\"n\": 100}"]);
     assert!(sums.any(|envelope| envelope["items"] == json!([{ "n": 112 }])));
     signal(&summing, "TERM");

@@ -84,6 +84,9 @@ fn a_table_is_enabled_survives_its_topic_and_is_dropped() {
     lake.says("config set topic:web.clicks ottla.table.mode=append");
     assert_eq!(lake.totals("web_clicks"), [5, 0, 0]);
 
+    for line in ["topic trim web.clicks --before end", "topic delete web.clicks"] {
+        lake.refuses(line, "keeps its rows");
+    }
     lake.says("topic delete web.clicks --yes");
     assert_eq!(lake.report("web_clicks")["state"], "disabled");
     lake.says("topic create web.clicks -n 1 --set ottla.table.mode=append --set ottla.table.value=string");
@@ -112,7 +115,7 @@ fn an_invalid_record_is_kept_skipped_or_stops_the_table() {
     assert_eq!((lake.totals("keep"), lake.totals("skip")), ([3, 1, 0], [2, 1, 0]));
     lake.refuses("table flush stop", "the record at offset 1 of partition 0 is invalid");
     assert_eq!(lake.report("stop")["rows"], 1);
-    lake.says("config set topic:stop ottla.table.invalid=keep");
+    lake.says("table enable stop invalid=keep");
     lake.says("table resume stop");
     assert_eq!(lake.totals("stop"), [3, 1, 0]);
 }
@@ -166,7 +169,7 @@ fn tiered_segments_are_backfilled_and_their_retention_waits() {
         !broker.data_dir().join("t-0/00000000000000000000.log").exists()
     });
     let outage = Outage::begin(store.path());
-    lake.says("config set topic:t ottla.table.mode=append ottla.table.value=string retention.ms=1");
+    lake.says("config set topic:t ottla.table.mode=append ottla.table.value=string retention.ms=1 --yes");
     lake.refuses("table flush t --wait 1s", "has not caught up");
     outage.end();
     assert_eq!(lake.totals("t"), [60, 0, 0]);
@@ -303,14 +306,16 @@ fn a_table_needs_the_permissions_of_its_topic() {
     allow("Describe");
     assert_eq!([load(as_eve), lake.says(&eve("table list -o name"))], ["403", "t\n"]);
     allow("AlterConfigs");
-    lake.refuses(&eve("table drop t --yes"), "TOPIC_AUTHORIZATION_FAILED");
+    for option in ["--yes", "--dry-run"] {
+        lake.refuses(&eve(&format!("table drop t {option}")), "Delete permission on topic t");
+    }
     assert!(lake.says(&eve("table describe t")).contains("running"));
     assert!(lake.says(&eve("table connect --for spark")).contains("rest.auth.basic.username=USER"));
     lake.says(&eve("table disable t"));
     lake.refuses(&eve("config set topic:t ottla.table.mode=append"), "needs Read");
-    for line in ["table enable t --dry-run", "table drop t --yes"] {
-        lake.refuses(&eve(line), "TOPIC_AUTHORIZATION_FAILED");
-    }
+    lake.refuses(&eve("table enable t --dry-run"), "TOPIC_AUTHORIZATION_FAILED");
+    lake.refuses(&eve("table drop t --yes"), "Delete permission on topic t");
+    lake.refuses(&eve("table flush t --dry-run"), "table t is disabled");
     allow("Read");
     lake.says(&eve("table enable t"));
     assert_eq!(load(as_eve), "200");

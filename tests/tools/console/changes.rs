@@ -4,6 +4,7 @@ use std::io::Write as _;
 use std::process::Child;
 
 use client::admin::topic_by_id;
+use client::partitioning::Partitioner;
 use client::{ClientOptions, Cluster};
 use model::ErrorCode;
 use serde_json::{Value, json};
@@ -65,16 +66,26 @@ fn settings_are_validated_converted_and_reset() {
         |settings: Value| console.post("/topics/orders/configs/preview", &json!({ "settings": settings }));
     fill(&console, "orders", 1, 0);
     broker.ottla(&["produce", "orders", "--value", "old", "--timestamp", "2d ago"]).succeeds();
-    write(&console, "orders", 0);
     broker.client().commit_offset("billing", "orders", 0, 0);
+    let expiring = preview(json!({ "retention.ms": "1d" }))["expiring"].clone();
+    assert_eq!(
+        (&expiring["records"], &expiring["groups"][0]["unread"]),
+        (&json!(1), &json!(1)),
+        "{expiring}"
+    );
 
+    // The new record keeps the segment.
+    write(&console, "orders", 0);
     let shorter = preview(json!({ "retention.ms": "1d" }));
     assert_eq!(
         (&shorter["expiring"]["records"], &shorter["confirm"]),
-        (&json!(1), &json!("orders")),
+        (&json!(0), &json!("orders")),
         "{shorter}"
     );
-    assert_eq!(shorter["expiring"]["groups"][0]["unread"], 1);
+    assert!(
+        shorter["losses"][0].as_str().unwrap().contains("keeps 1 record beyond the limit. They go in"),
+        "{shorter}"
+    );
     let longer = preview(json!({ "retention.ms": "30d" }));
     let row = json!({ "key": "retention.ms", "from": "604800000", "to": "2592000000", "is_reset": false });
     assert_eq!((&longer["changes"], &longer["confirm"]), (&json!([row]), &Value::Null), "{longer}");
@@ -106,22 +117,22 @@ fn settings_are_validated_converted_and_reset() {
 
 #[test]
 fn adding_partitions_names_the_keys_that_move() {
-    let (_broker, console) = start();
+    let (broker, console) = start();
     let path = "/topics/orders/partitions";
     let preview = |count: i32| console.post("/topics/orders/partitions/preview", &json!({ "count": count }));
-    let partition_of = |key: &Value| {
-        console.post("/topics/orders/messages", &json!({ "key": key, "value": "x" }))["partition"].clone()
-    };
     fill(&console, "orders", 2, 0);
-    for number in 0..8 {
-        partition_of(&json!(format!("k{number}")));
-    }
+    // librdkafka's partitioner.
+    let lines: String = (0..8).map(|number| format!("customer-{number}:x\n")).collect();
+    broker.ottla(&["produce", "orders", "-K", ":", "--partitioner", "crc32"]).stdin(lines).succeeds();
     let (three, four) = (preview(3), preview(4));
     assert_eq!((&three["moved_percent"], &three["sample"]["keys"]), (&json!(66), &json!(8)), "{three}");
     assert_eq!((&three["warnings"], &three["confirm"]), (&json!([]), &json!("orders")), "{three}");
     console.post(path, &three["plan"]);
     let example = &three["sample"]["examples"][0];
-    assert_eq!(partition_of(&example["key"]["text"]), example["to"], "{three}");
+    let partition_among = |count| {
+        json!(Partitioner::Crc32.partition(example["key"]["text"].as_str().unwrap().as_bytes(), count))
+    };
+    assert_eq!([&example["from"], &example["to"]], [&partition_among(2), &partition_among(3)], "{three}");
     assert_refused(&console, path, &four["plan"], (409, "3 partitions now"));
     assert_refused(
         &console,

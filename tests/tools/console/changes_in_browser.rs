@@ -111,7 +111,7 @@ fn changes_are_previewed_and_confirmed_in_dialogs() {
     page.wait_for_text("main", "The records were deleted");
 
     page.click("Delete…");
-    page.review("delete", "undelete it for 1 h");
+    page.review("delete", "undelete it for 1h");
     page.console.post("/topics/orders/messages", &json!({ "value": "late" }));
     page.confirm(Some("orders"));
     page.review("outdated", "1 record arrived after the preview");

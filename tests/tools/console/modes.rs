@@ -47,7 +47,7 @@ fn modes_change_as_previewed() {
     }
     assert_eq!(
         console.post("/brokers/9/maintenance/preview", &json!({}))["obstacle"],
-        "There is no broker 9."
+        "Broker 9 is not registered."
     );
     cluster.client().create_topic(assigned_topic("wide", &[&[1, 2]]));
     wait::until("the preview finds too few brokers", || {

@@ -39,7 +39,7 @@ pub(super) fn partitions_move_as_previewed(cluster: &Cluster, console: &Console)
 
     let narrower = preview(json!({ "brokers": [1, 3], "replicas": 1 }));
     assert!(
-        narrower["confirm"] == "moving" && narrower["warnings"].to_string().contains("fewer replicas"),
+        narrower["confirm"] == "moving" && narrower["losses"].to_string().contains("fewer replicas"),
         "{narrower}"
     );
     run(&narrower);

@@ -115,7 +115,7 @@ fn the_command_of_an_offset_reset_reaches_the_previewed_offsets() {
         json!({ "to": "latest", "topic": "orders", "partition": 1 }),
         json!({ "to": "shift", "value": -1, "topic": "orders" }),
         json!({ "to": "offset", "value": 2 }),
-        json!({ "to": "offset", "value": 3 }),
+        json!({ "to": "offset", "value": 3, "topic": "orders", "partition": 0 }),
         json!({ "to": "time", "value": 1000 }),
     ] {
         (0..2).for_each(|partition| client.commit_offset("-g", "orders", partition, 1));
@@ -128,4 +128,6 @@ fn the_command_of_an_offset_reset_reaches_the_previewed_offsets() {
         let positions = &console.get("/groups/-g")["positions"];
         assert_eq!([0, 1].map(|index| positions[index]["committed"].clone()), expected, "{preview}");
     }
+    let beyond = console.post("/groups/-g/reset/preview", &json!({ "to": "offset", "value": 3 }));
+    assert_eq!(beyond["obstacle"], "Offset 3 is beyond the end of orders-1, which is at 2.");
 }

@@ -11,7 +11,7 @@ use clap::Args;
 use client::{Cluster, Properties};
 use plans::Plan;
 
-use super::connection::{Connection, read_properties, with_login_file};
+use super::connection::Connection;
 use super::ui::{Failure, Outcome, Output, clear_screen, confirm, escape, print_stderr};
 use super::unknown_topics;
 use super::words::parse_span;
@@ -55,19 +55,27 @@ impl Session {
     /// Fails if the plan is refused, with or without `--dry-run`. Otherwise prints its warnings and losses, and asks if it has
     /// losses. Returns whether to carry it out, which is false with `--dry-run`.
     pub fn approve(&self, plan: &Plan) -> Result<bool, Failure> {
+        self.review(plan, plan.is_destructive())
+    }
+
+    /// Like [`Self::approve`], for a disruptive change, which asks also if it destroys nothing.
+    pub fn ask(&self, plan: &Plan) -> Result<bool, Failure> {
+        self.review(plan, true)
+    }
+
+    fn review(&self, plan: &Plan, needs_consent: bool) -> Result<bool, Failure> {
         if let Some(refusal) = &plan.refusal {
             return Err(refusal.clone().into());
         }
         let Common { dry_run, yes, quiet, .. } = self.common;
-        let asks = plan.is_destructive() && !dry_run && !yes;
+        let asks = needs_consent && !dry_run && !yes;
         if asks || dry_run || !quiet {
-            let losses = plan.losses.iter().filter(|_| !asks);
-            for sentence in plan.warnings.iter().chain(losses) {
-                print_stderr(&format!("warning: {}", escape(sentence)));
-            }
+            plan.warnings.iter().for_each(|warning| print_stderr(&format!("warning: {}", escape(warning))));
+            plan.losses.iter().filter(|_| !asks).for_each(|loss| print_stderr(&escape(loss)));
         }
         if asks {
-            confirm(&format!("{} {}", plan.losses.join(" "), plan.question()))?;
+            // A program that reads only the error must learn what it would confirm.
+            confirm(&[&plan.losses[..], &[plan.question()]].concat().join(" "))?;
         }
         Ok(!dry_run)
     }
@@ -97,7 +105,9 @@ impl Common {
     pub fn same_cluster(&self) -> String {
         let Connection { brokers, config, profile, .. } = &self.connection;
         let config = config.as_ref().map(|path| path.display().to_string());
-        let options = [("--brokers", brokers), ("--config", &config), ("--profile", profile)];
+        let typed = self.connection.settings().ok().and_then(|settings| settings.typed_brokers());
+        let brokers = brokers.clone().or(typed);
+        let options = [("--brokers", &brokers), ("--config", &config), ("--profile", profile)];
         let given = options.iter().filter_map(|(option, value)| Some((option, value.as_ref()?)));
         given.map(|(option, value)| format!(" {}", model::shell::option(option, value))).collect()
     }
@@ -108,18 +118,7 @@ impl Common {
         brokers: Option<&str>,
         config: Option<&PathBuf>,
     ) -> Result<Arc<Cluster>, Failure> {
-        // Inherit no settings, so that this cluster's password is never sent to another one.
-        let mut properties = config.map(|path| read_properties(path)).transpose()?.unwrap_or_default();
-        if let Some(brokers) = brokers {
-            properties.set("bootstrap.servers", brokers);
-        }
-        if properties.get("bootstrap.servers").is_none() {
-            return Err(Failure::usage(
-                "specify the brokers of the other cluster: bootstrap.servers is not set".to_owned(),
-            ));
-        }
-        let properties = with_login_file(properties, config.map(PathBuf::as_path));
-        Ok(Arc::new(Cluster::new(self.connection.options_from(&properties)?)))
+        Ok(self.connection.other_cluster(brokers, config.map(PathBuf::as_path))?.cluster)
     }
 
     /// Connects, runs `work` and prints the result.
@@ -140,7 +139,15 @@ impl Common {
         };
         let report_result = |done: Result<Outcome, Failure>| match done {
             Ok(outcome) => outcome.print(command, output, self.quiet),
-            Err(failure) => Outcome::report(failure, command, output),
+            Err(failure) => {
+                let is_of_connection = matches!(&*failure.code, "UNREACHABLE" | "DISCONNECTED" | "TLS");
+                let code = Outcome::report(failure, command, output);
+                let settings = is_of_connection.then(|| self.connection.settings().ok()).flatten();
+                settings
+                    .and_then(|it| it.note_on_skipped_profile())
+                    .inspect(|note| print_stderr(&escape(note)));
+                code
+            }
         };
         let session = self.connection.options(self.quiet).and_then(|options| {
             if self.watch.is_some() && !is_read_only(command) {

@@ -8,6 +8,7 @@ use std::process::ExitCode;
 
 use ::config::UnreadKey;
 use clap::{Args, Subcommand};
+use client::ClientError;
 use client::admin::configs::{self, Change, Details, KeyChange, Resource, ResourceKind};
 use protocol::messages::describe_configs::DescribeConfigsResourceResult;
 use serde_json::{Value, json};
@@ -240,9 +241,10 @@ async fn alter(
         *value = value.as_deref().map(|value| known.convert(key, value)).transpose()?;
     }
     let keys: Vec<&str> = changes.iter().map(|(key, ..)| key.as_str()).collect();
-    let wanted = [(resource.clone(), changes.clone())];
-    for (_, altered) in configs::alter(&session.cluster, &wanted, is_dry_run).await {
-        altered.map_err(|error| known.explain(error.into(), &keys))?;
+    let explain = |error: ClientError| known.explain(error.into(), &keys);
+    let planned = plans::config::plan(&session.cluster, resource, &changes).await.map_err(explain)?;
+    if session.approve(&planned.plan)? {
+        plans::config::apply(&session.cluster, resource, &changes).await.map_err(explain)?;
     }
     known.warn_of_misspellings(&keys);
     let mut outcome = Outcome::default();

@@ -1,5 +1,6 @@
 //! `ottla partition`: replica placement and leadership.
 
+mod elect;
 mod kafka_throttle;
 mod mover;
 pub(crate) mod placement;
@@ -7,25 +8,24 @@ mod plan;
 mod skip_damaged;
 mod unclean;
 
-use std::collections::HashSet;
+use std::collections::BTreeSet;
 use std::process::ExitCode;
 
 use clap::{Args, Subcommand};
+use client::Topics;
 use client::admin::PartitionAnswers;
 use client::admin::partitions::{self, ReassignOptions};
-use client::{ClientError, Topics};
-use model::{BrokerId, ErrorCode};
-use protocol::balancing::state;
+use model::BrokerId;
+use plans::moves::Assignment;
 use serde_json::json;
 
 use super::common::{Common, Session};
-use super::modes;
 use super::throttle::ThrottleArg;
 use super::topic;
 use super::ui::{Column, Failure, Outcome, col, print_stderr};
 use super::words::{parse_partitions, plural};
 pub(crate) use mover::Mover;
-pub(crate) use plan::{Assignment, Placement};
+pub(crate) use plan::Placement;
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum PartitionVerb {
@@ -46,7 +46,7 @@ pub(crate) enum PartitionVerb {
     Balance(BalanceArgs),
     /// Elect the preferred replicas as leaders
     #[command(after_help = "Examples:\n  ottla partition elect\n  ottla partition elect orders")]
-    Elect(ElectArgs),
+    Elect(elect::ElectArgs),
     /// Give up damaged records that have no intact copy, so that consumers can continue
     #[command(after_help = "Examples:\n  ottla partition skip-damaged orders --dry-run\n  \
                             ottla partition skip-damaged orders:3")]
@@ -105,21 +105,6 @@ pub(crate) struct BalanceArgs {
 }
 
 #[derive(Args, Debug)]
-pub(crate) struct ElectArgs {
-    /// Only partitions of these topics
-    #[arg(value_name = "TOPIC[:PARTITIONS]", value_parser = parse_partitions)]
-    topics: Vec<(String, Option<Vec<i32>>)>,
-    /// Elect the running replica with the longest log, even an out-of-sync one; --dry-run shows what would be lost
-    #[arg(long, requires = "topics")]
-    unclean: bool,
-    /// Elect it even if it lacks records that are in tiered storage, which are then lost
-    #[arg(long, requires = "unclean")]
-    abandon_remote_records: bool,
-    #[command(flatten)]
-    common: Common,
-}
-
-#[derive(Args, Debug)]
 pub(crate) struct SkipDamagedArgs {
     #[arg(value_name = "TOPIC[:PARTITIONS]", value_parser = parse_partitions)]
     topic: (String, Option<Vec<i32>>),
@@ -140,7 +125,7 @@ pub(crate) fn run(verb: PartitionVerb) -> ExitCode {
             args.common.clone().run("partition balance", async |s| balance(s, &args).await)
         }
         PartitionVerb::Elect(args) => {
-            args.common.clone().run("partition elect", async |s| elect(s, &args).await)
+            args.common.clone().run("partition elect", async |s| elect::run(s, &args).await)
         }
         PartitionVerb::SkipDamaged(SkipDamagedArgs { topic: (name, requested), common }) => common
             .run("partition skip-damaged", async |s| skip_damaged::run(s, &name, requested.as_deref()).await),
@@ -189,35 +174,43 @@ async fn list(session: &Session, args: &ListArgs) -> Result<Outcome, Failure> {
 async fn relocate(session: &Session, args: &MoveArgs) -> Result<Outcome, Failure> {
     let (name, requested) = &args.topic;
     let wanted = topic::partitions(session, name, requested.as_deref()).await?;
-    let target = (!args.cancel).then(|| args.to.clone());
+    if args.cancel {
+        return cancel(session, name, &wanted.into_iter().map(|(_, index)| index).collect()).await;
+    }
     let mover = Mover::new(session, args.rate, args.wait).await?.resizing();
     if let Some(factor) = args.replicas.map(usize::from) {
         let wanted = wanted.into_iter().map(|(_, index)| index).collect();
-        let plan = placement::load(session).await?.resize(name, &wanted, factor)?;
-        let question =
-            format!("Give {} of {name} {}?", plural(plan.len(), "partition"), plural(factor, "replica"));
-        let is_confirmed = !plan.is_empty() && session.confirm_destructive(&question)?;
-        return mover.throttled(&plan, mover.carry_out(&plan, is_confirmed)).await;
-    }
-    let mut outcome = Outcome::default();
-    let what = if args.cancel { "Cancel the reassignment of" } else { "Move" };
-    if !session.confirm_destructive(&format!("{what} {} of {name}?", plural(wanted.len(), "partition")))? {
-        for (topic, index) in wanted {
-            let item = json!({ "partition": format!("{topic}-{index}"), "to": target, "moved": false });
-            outcome.done(&format!("would move {topic}-{index}"), item);
-        }
-        return Ok(outcome);
-    }
-    if args.cancel {
-        let wanted: Vec<_> = wanted.into_iter().map(|(topic, index)| (topic, index, None)).collect();
-        let answers =
-            partitions::reassign_with(&session.cluster, &wanted, ReassignOptions::default()).await?;
-        return Ok(report_moves(answers, None));
+        let moves = placement::load(session).await?.resize(name, &wanted, factor)?;
+        let is_approved = mover.approve(&moves).await?;
+        return mover.throttled(&moves, mover.carry_out(&moves, is_approved)).await;
     }
     let assignment = |(topic, index)| Assignment { topic, index, replicas: args.to.clone() };
     let moves: Vec<Assignment> = wanted.into_iter().map(assignment).collect();
+    if !mover.approve(&moves).await? {
+        return mover.carry_out(&moves, false).await;
+    }
     let work = async { Ok(report_moves(mover.reassign(&moves).await?, Some(&args.to))) };
     mover.throttled(&moves, work).await
+}
+
+async fn cancel(session: &Session, name: &str, indexes: &BTreeSet<i32>) -> Result<Outcome, Failure> {
+    let (plan, moves) = plans::moves::plan_cancellation(&session.cluster, name, Some(indexes)).await?;
+    if !session.ask(&plan)? {
+        let mut outcome = Outcome::default();
+        for (topic, index) in moves.into_keys() {
+            let partition = format!("{topic}-{index}");
+            outcome.done(
+                &format!("{partition} would stay"),
+                json!({ "partition": partition, "to": null, "moved": false }),
+            );
+        }
+        return Ok(outcome);
+    }
+    let wanted: Vec<_> = moves.into_keys().map(|(topic, index)| (topic, index, None)).collect();
+    Ok(report_moves(
+        partitions::reassign_with(&session.cluster, &wanted, ReassignOptions::default()).await?,
+        None,
+    ))
 }
 
 /// Reports the moves to `target` or, without one, their cancellation.
@@ -246,8 +239,7 @@ async fn balance(session: &Session, args: &BalanceArgs) -> Result<Outcome, Failu
             plural(unsettled, "partition")
         ));
     }
-    let is_confirmed = !plan.is_empty()
-        && session.confirm_destructive(&format!("Move {}?", plural(plan.len(), "partition")))?;
+    let is_confirmed = mover.approve(&plan).await?;
     mover.throttled(&plan, mover.carry_out(&plan, is_confirmed)).await
 }
 
@@ -271,57 +263,4 @@ async fn moves(session: &Session) -> Result<Outcome, Failure> {
         })
     });
     Ok(Outcome::table(MOVES, items.collect()))
-}
-
-async fn elect(session: &Session, args: &ElectArgs) -> Result<Outcome, Failure> {
-    let wanted = topic::partitions_of_all(session, &args.topics).await?;
-    let mut outcome = Outcome::default();
-    if args.unclean {
-        if let Some(preview) = unclean::confirm(session, &wanted).await? {
-            return Ok(preview);
-        }
-    } else if session.common.dry_run {
-        outcome.done("no leader was elected", json!({ "elected": false }));
-        return Ok(outcome);
-    }
-    let wanted = Some(&wanted[..]).filter(|wanted| !wanted.is_empty());
-    let elected = if args.abandon_remote_records {
-        partitions::elect_abandoning_remote(&session.cluster, wanted).await?
-    } else {
-        partitions::elect(&session.cluster, wanted, args.unclean).await?
-    };
-    if elected.is_empty() {
-        outcome.done("no partition needs an election", json!({ "elected": false }));
-    }
-    let is_refused = |error: &ClientError| error.code() == Some(ErrorCode::PreferredLeaderNotAvailable);
-    let has_refusals = elected.iter().any(|(_, elected)| elected.as_ref().is_err_and(is_refused));
-    let avoided = if has_refusals { avoided_leaders(session).await? } else { HashSet::new() };
-    for (partition, elected) in elected {
-        match elected {
-            Ok(()) => {
-                outcome
-                    .done(&format!("elected the leader of {partition}"), json!({ "partition": partition }));
-            }
-            Err(error) if is_refused(&error) && avoided.contains(&partition) => outcome.done(
-                &format!("{partition} keeps its leader: the preferred one is in maintenance or leaving"),
-                json!({ "partition": partition, "elected": false }),
-            ),
-            Err(error) => outcome.fail(error),
-        }
-    }
-    Ok(outcome)
-}
-
-/// Returns the names of the partitions whose preferred leader is kept from leading on purpose.
-async fn avoided_leaders(session: &Session) -> Result<HashSet<String>, Failure> {
-    let report = modes::describe_if_possible(session).await?.unwrap_or_default();
-    let is_avoided =
-        |id: &BrokerId| matches!(modes::mode(&report, *id), state::MAINTENANCE | state::DECOMMISSIONING);
-    let mut names = HashSet::new();
-    for topic in session.cluster.metadata(Topics::All).await?.topics {
-        let avoided =
-            topic.partitions.iter().filter(|partition| partition.replicas.first().is_some_and(is_avoided));
-        names.extend(avoided.map(|partition| format!("{}-{}", topic.name, partition.index)));
-    }
-    Ok(names)
 }

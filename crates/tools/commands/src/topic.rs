@@ -12,7 +12,6 @@ mod usage;
 use std::process::ExitCode;
 
 use clap::{Args, Subcommand};
-use client::admin::topics;
 use client::{Topic, Topics};
 pub(crate) use command_support::partitions::{partitions, select_partitions};
 use model::clamp;
@@ -97,25 +96,21 @@ pub(crate) fn run(verb: TopicVerb) -> ExitCode {
 }
 
 async fn add_partitions(session: &Session, args: &AddPartitionsArgs) -> Result<Outcome, Failure> {
-    let total = match args.to {
-        Some(total) => total,
-        None => {
-            let count = session.cluster.topic(&args.topic).await?.partitions.len();
-            clamp::count_i32(count + usize::from(args.by.unwrap_or(0)))
-        }
-    };
-    let wanted = [(args.topic.clone(), total, Vec::new())];
-    let mut outcome = Outcome::default();
-    for (topic, added) in topics::add_partitions(&session.cluster, &wanted, session.common.dry_run).await? {
-        let verb = if session.common.dry_run { "would have" } else { "has" };
-        match added {
-            Ok(()) => outcome.done(
-                &format!("topic {topic} {verb} {total} partitions"),
-                json!({ "topic": topic, "partitions": total }),
-            ),
-            Err(error) => outcome.fail(error),
-        }
+    let topic = session.cluster.topic(&args.topic).await?;
+    let total = args
+        .to
+        .unwrap_or_else(|| clamp::count_i32(topic.partitions.len() + usize::from(args.by.unwrap_or(0))));
+    let growth = Box::pin(plans::add_partitions::plan(&session.cluster, &topic, total)).await?;
+    let is_approved = session.approve(&growth.plan)?;
+    if is_approved {
+        plans::add_partitions::apply(&session.cluster, &topic.name, total).await?;
     }
+    let verb = if is_approved { "has" } else { "would have" };
+    let mut outcome = Outcome::default();
+    outcome.done(
+        &format!("topic {} {verb} {total} partitions", topic.name),
+        json!({ "topic": &*topic.name, "partitions": total }),
+    );
     Ok(outcome)
 }
 

@@ -6,11 +6,12 @@ use clap::{Args, Subcommand};
 use client::admin::termination::{self, OpenTransaction, Termination};
 use client::admin::transactions;
 use client::now_ms;
+use plans::transactions::{Open, plan_abort, plan_termination, still_open};
 use serde_json::{Value, json};
 
 use super::common::{Common, Session};
 use super::topic;
-use super::ui::{Column, Failure, Outcome, col, escape, wide};
+use super::ui::{Column, Failure, Outcome, col, wide};
 use super::words::{iso, parse_partitions, plural, span};
 
 #[derive(Subcommand, Debug)]
@@ -22,7 +23,7 @@ pub(crate) enum TxnVerb {
     Describe(DescribeArgs),
     /// Show the producers of partitions, and where their open transactions start
     Producers(PartitionsArgs),
-    /// Abort open transactions in partitions, to unblock read_committed consumers
+    /// Abort the transactions that are open in partitions, each as a whole, to unblock read_committed consumers
     #[command(after_help = "Examples:\n  ottla txn abort orders:0 --dry-run")]
     Abort(PartitionsArgs),
     /// Abort the open transaction of a transactional id in all its partitions, and fence its producer
@@ -57,7 +58,7 @@ pub(crate) struct DescribeArgs {
 pub(crate) struct PartitionsArgs {
     #[arg(value_name = "TOPIC[:PARTITIONS]", value_parser = parse_partitions)]
     topic: (String, Option<Vec<i32>>),
-    /// Only transactions of this producer id. If the producer is still running, its transaction is only partly aborted
+    /// Only transactions of this producer id
     #[arg(long, value_name = "PRODUCER-ID")]
     producer: Option<i64>,
     #[command(flatten)]
@@ -192,40 +193,63 @@ async fn producers(session: &Session, args: &PartitionsArgs) -> Result<Outcome, 
 }
 
 async fn abort(session: &Session, args: &PartitionsArgs) -> Result<Outcome, Failure> {
-    let (mut open, failures) = find(session, args).await?;
-    open.retain(|(.., producer)| producer.current_txn_start_offset >= 0);
-    let prompt =
-        format!("Abort {} and discard the uncommitted records?", plural(open.len(), "open transaction"));
-    let mut outcome = Outcome::table(PRODUCERS, open.iter().map(item).collect());
-    if !open.is_empty() && session.confirm_destructive(&prompt)? {
-        for (topic, index, producer) in &open {
-            if let Err(error) = transactions::abort(&session.cluster, (topic, *index), producer).await {
-                outcome.fail(error);
-            }
+    let cluster = &session.cluster;
+    let partitions = topic::partitions(session, &args.topic.0, args.topic.1.as_deref()).await?;
+    let abort = Box::pin(plan_abort(cluster, &partitions, args.producer)).await?;
+    let items = abort
+        .open
+        .iter()
+        .map(|open| item(&(open.partition.0.clone(), open.partition.1, open.producer.clone())));
+    let mut outcome =
+        abort.errors.into_iter().fold(Outcome::table(PRODUCERS, items.collect()), Outcome::failed);
+    if !session.approve(&abort.plan)? {
+        return Ok(outcome);
+    }
+    for (id, open) in abort.live {
+        if let Err(failure) = end(session, &id, open).await {
+            outcome.fail(failure);
         }
     }
-    Ok(failures.into_iter().fold(outcome, Outcome::failed))
+    // A marker would otherwise hit a transaction that the producer has begun during the question.
+    for Open { partition: (topic, index), producer } in still_open(cluster, &abort.hanging).await? {
+        if let Err(error) = transactions::abort(cluster, (&topic, index), &producer).await {
+            outcome.fail(error);
+        }
+    }
+    if outcome.failures_mut().is_empty()
+        && let Some(open) = still_open(cluster, &abort.open).await?.first()
+    {
+        let (topic, index) = &open.partition;
+        let message = format!(
+            "the transaction of producer {} is still open in {topic}-{index}",
+            open.producer.producer_id
+        );
+        outcome.fail(Failure::new("INVALID_TXN_STATE", message));
+    }
+    Ok(outcome)
 }
 
 async fn terminate(session: &Session, id: &str) -> Result<Outcome, Failure> {
-    let state = termination::describe(&session.cluster, id).await?;
-    let ended = |what: &str| Failure::new("INVALID_TXN_STATE", format!("transactional id {id} {what}"));
-    let open = OpenTransaction::of(&state).ok_or_else(|| ended("has no open transaction"))?;
-    let partitions = plural(state.topics.iter().map(|topic| topic.partitions.len()).sum(), "partition");
-    let prompt = format!("Abort the transaction of {id} in {partitions}, and fence its producer?");
-    let is_confirmed = session.confirm_destructive(&prompt)?;
-    if is_confirmed {
-        match termination::terminate(&session.cluster, id, open).await? {
-            Termination::Aborted => {}
-            Termination::AlreadyEnded => return Err(ended("has ended its transaction; nothing was changed")),
-            Termination::Raced => {
-                return Err(ended("has just ended its transaction, and may have committed it"));
-            }
-        }
+    let planned = plan_termination(&session.cluster, id).await?;
+    let is_approved = session.approve(&planned.plan)?;
+    if let Some(open) = OpenTransaction::of(&planned.state).filter(|_| is_approved) {
+        end(session, id, open).await?;
     }
-    let verb = if is_confirmed { "aborted" } else { "would abort" };
-    let item = json!({ "transactional_id": id, "producer_id": open.producer_id, "aborted": is_confirmed });
+    let verb = if is_approved { "aborted" } else { "would abort" };
+    let partitions = plural(planned.partitions.len(), "partition");
+    let item =
+        json!({ "transactional_id": id, "producer_id": planned.state.producer_id, "aborted": is_approved });
     let mut outcome = Outcome::default();
-    outcome.done(&escape(&format!("{verb} the transaction of {id} in {partitions}")), item);
+    outcome.done(&format!("{verb} the transaction of {id} in {partitions}"), item);
     Ok(outcome)
+}
+
+/// Aborts a transaction through its coordinator.
+async fn end(session: &Session, id: &str, open: OpenTransaction) -> Result<(), Failure> {
+    let what = match termination::terminate(&session.cluster, id, open).await? {
+        Termination::Aborted => return Ok(()),
+        Termination::AlreadyEnded => "has ended its transaction; nothing was changed",
+        Termination::Raced => "has just ended its transaction, and may have committed it",
+    };
+    Err(Failure::new("INVALID_TXN_STATE", format!("transactional id {id} {what}")))
 }

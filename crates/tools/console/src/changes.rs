@@ -5,6 +5,7 @@
 //! POST PATH          plan ──▶ 409 if that state has changed, otherwise the change
 //! ```
 //!
+//! The consequences come from the crate `plans`, as those that the commands print.
 //! The console stores nothing between the steps. A plan is not a credential: the brokers authorize the change itself.
 
 mod abort;
@@ -15,7 +16,6 @@ mod delete_topic;
 mod empty;
 mod moves;
 mod nodes;
-mod permission;
 mod preview;
 mod reassign;
 mod redrive;

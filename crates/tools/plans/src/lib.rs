@@ -8,12 +8,33 @@
 //!
 //! Making a plan changes nothing. A plan is not a credential: the brokers authorize the change itself.
 
+pub mod acl;
+pub mod add_partitions;
+mod brokers;
+pub mod config;
+pub mod delete_topics;
+pub mod effect;
+pub mod groups;
+pub mod logs;
+pub mod moves;
+pub mod nodes;
 mod permission;
 mod plan;
+mod protection;
+pub mod quota;
+mod readers;
+pub mod reset;
 pub mod retention;
 mod settings;
+mod timing;
+pub mod transactions;
+pub mod trim;
+pub mod undelete;
+pub mod user;
+mod words;
 
-pub use permission::Permission;
+pub use permission::{Permission, denied_topics};
 pub use plan::{Plan, Refusal};
+pub use readers::Reader;
 pub use security::acl::Operation;
 pub use settings::Settings;

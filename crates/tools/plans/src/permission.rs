@@ -1,42 +1,49 @@
 //! The permission that a change needs, checked before the change with the operations that the brokers report.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
-use client::{Cluster, CoordinatorKind};
-use model::ErrorCode;
-use protocol::messages::consumer_group_describe::ConsumerGroupDescribeRequest;
+use client::{Cluster, CoordinatorKind, Target};
+use model::{BrokerId, ErrorCode};
+use protocol::Str;
 use protocol::messages::describe_cluster::DescribeClusterRequest;
 use protocol::messages::describe_groups::DescribeGroupsRequest;
+use protocol::messages::end_txn::EndTxnRequest;
 use protocol::messages::metadata::{MetadataRequest, MetadataRequestTopic};
-use protocol::messages::share_group_describe::ShareGroupDescribeRequest;
-use protocol::messages::streams_group_describe::StreamsGroupDescribeRequest;
-use security::acl::Operation;
+use security::acl::{Operation, ResourceType};
 
 use crate::Refusal;
 
 /// A broker's value for authorized operations that it does not report.
 const UNREPORTED: i32 = i32::MIN;
+/// The last version of DescribeGroups that reports the operations on a group of any type, and on one that does not exist.
+const DESCRIBE_GROUPS_VERSION: i16 = 5;
+const NAMES_PER_REQUEST: usize = 1_000;
 
 #[derive(Clone, Copy, Debug)]
 pub enum Permission<'a> {
     Topic(Operation, &'a str),
-    /// Brokers report it only for a group that exists.
     Group(Operation, &'a str),
     Cluster(Operation),
-    /// Brokers never report it, so it only explains a refusal.
+    /// Only Write can be checked.
     TransactionalId(Operation, &'a str),
 }
 
 impl Permission<'_> {
+    /// Brokers silently leave out the topics that the user may not describe. Only a wildcard ACL covers the name `*`.
+    pub const DESCRIBE_ALL_TOPICS: Self = Self::Topic(Operation::Describe, "*");
+
     /// Returns a refusal if the brokers report that the user lacks the permission.
     pub async fn refusal(self, cluster: &Cluster) -> Option<Refusal> {
-        let (operation, granted) = match self {
-            Self::Topic(operation, name) => (operation, on_topic(cluster, name).await?),
-            Self::Group(operation, id) => (operation, on_group(cluster, id).await?),
-            Self::Cluster(operation) => (operation, on_cluster(cluster).await?),
-            Self::TransactionalId(..) => return None,
+        let is_denied = match self {
+            Self::Topic(operation, name) => !denied_topics(cluster, operation, &[name]).await.is_empty(),
+            Self::Group(operation, id) => !denied_groups(cluster, operation, &[id]).await.is_empty(),
+            Self::Cluster(operation) => lacks(on_cluster(cluster).await?, operation),
+            Self::TransactionalId(operation, id) => {
+                operation == Operation::Write && !may_write(cluster, id).await
+            }
         };
-        (granted != UNREPORTED && granted & (1 << operation.code()) == 0).then(|| self.denied())
+        is_denied.then(|| self.denied())
     }
 
     /// Returns the refusal for a user who lacks the permission.
@@ -52,16 +59,90 @@ impl Permission<'_> {
     }
 }
 
-async fn on_topic(cluster: &Cluster, name: &str) -> Option<i32> {
-    let topic = MetadataRequestTopic { name: Some(name.into()), ..MetadataRequestTopic::default() };
-    let request = MetadataRequest {
-        topics: Some(vec![topic]),
-        allow_auto_topic_creation: false,
-        include_topic_authorized_operations: true,
-        ..MetadataRequest::default()
-    };
-    let response = cluster.send_any(&request).await.ok()?;
-    Some(response.topics.first()?.topic_authorized_operations)
+/// Brokers do not report the permissions on a transactional id, but check them before they reject a producer id that nobody has.
+async fn may_write(cluster: &Cluster, id: &str) -> bool {
+    let request =
+        EndTxnRequest { transactional_id: id.into(), producer_id: i64::MAX, ..EndTxnRequest::default() };
+    let response = cluster.send_to_coordinator(CoordinatorKind::Transaction, id, &request).await;
+    !response.is_ok_and(|it| it.error_code == ErrorCode::TransactionalIdAuthorizationFailed.code())
+}
+
+fn lacks(granted: i32, operation: Operation) -> bool {
+    granted != UNREPORTED && granted & (1 << operation.code()) == 0
+}
+
+/// Interprets a described resource. A user who may not describe it cannot have a permission that implies Describe.
+fn is_denied(operation: Operation, granted: i32, is_hidden: bool) -> bool {
+    if is_hidden { operation.implies(Operation::Describe) } else { lacks(granted, operation) }
+}
+
+/// Returns the topics on which the user is known to lack the permission.
+pub async fn denied_topics(cluster: &Cluster, operation: Operation, names: &[&str]) -> BTreeSet<String> {
+    let mut denied = BTreeSet::new();
+    for names in names.chunks(NAMES_PER_REQUEST) {
+        let topic = |name: &&str| MetadataRequestTopic {
+            name: Some((*name).into()),
+            ..MetadataRequestTopic::default()
+        };
+        let request = MetadataRequest {
+            topics: Some(names.iter().map(topic).collect()),
+            allow_auto_topic_creation: false,
+            include_topic_authorized_operations: true,
+            ..MetadataRequest::default()
+        };
+        for topic in cluster.send_any(&request).await.map_or_default(|response| response.topics) {
+            let is_hidden = topic.error_code == ErrorCode::TopicAuthorizationFailed.code();
+            if is_denied(operation, topic.topic_authorized_operations, is_hidden) {
+                denied.extend(topic.name.as_deref().map(str::to_owned));
+            }
+        }
+    }
+    denied
+}
+
+/// Returns the groups on which the user is known to lack the permission.
+pub(crate) async fn denied_groups(cluster: &Cluster, operation: Operation, ids: &[&str]) -> BTreeSet<String> {
+    let mut by_coordinator: BTreeMap<BrokerId, Vec<Str>> = BTreeMap::new();
+    let mut denied = BTreeSet::new();
+    for id in ids {
+        match cluster.coordinator(CoordinatorKind::Group, id).await {
+            Ok(coordinator) => by_coordinator.entry(coordinator).or_default().push((*id).into()),
+            Err(error)
+                if is_denied(
+                    operation,
+                    UNREPORTED,
+                    error.code() == Some(ErrorCode::GroupAuthorizationFailed),
+                ) =>
+            {
+                denied.insert((*id).to_owned());
+            }
+            Err(_) => {}
+        }
+    }
+    for (coordinator, ids) in &by_coordinator {
+        for ids in ids.chunks(NAMES_PER_REQUEST) {
+            let request = DescribeGroupsRequest {
+                groups: ids.to_vec(),
+                include_authorized_operations: true,
+                ..DescribeGroupsRequest::default()
+            };
+            let response =
+                cluster.send_at_most(Target::Broker(*coordinator), DESCRIBE_GROUPS_VERSION, &request).await;
+            for group in response.map_or_default(|response| response.groups) {
+                let is_hidden = group.error_code == ErrorCode::GroupAuthorizationFailed.code();
+                if is_denied(operation, group.authorized_operations, is_hidden) {
+                    denied.insert(group.group_id.to_string());
+                }
+            }
+        }
+    }
+    denied
+}
+
+/// Returns whether the user has every permission that brokers report for the cluster, as with an ACL for All.
+pub(crate) async fn has_all_on_cluster(cluster: &Cluster) -> bool {
+    let granted = on_cluster(cluster).await.unwrap_or(0);
+    ResourceType::Cluster.operations().iter().all(|operation| !lacks(granted, *operation))
 }
 
 async fn on_cluster(cluster: &Cluster) -> Option<i32> {
@@ -72,28 +153,6 @@ async fn on_cluster(cluster: &Cluster) -> Option<i32> {
     };
     let response = cluster.send_any(&request).await.ok()?;
     (response.error_code == 0).then_some(response.cluster_authorized_operations)
-}
-
-/// Each type of group has its own request, and only that one reports the operations.
-async fn on_group(cluster: &Cluster, id: &str) -> Option<i32> {
-    macro_rules! ask {
-        ($request:ident, $ids:ident) => {
-            let request = $request {
-                $ids: vec![id.into()],
-                include_authorized_operations: true,
-                ..$request::default()
-            };
-            let response = cluster.send_to_coordinator(CoordinatorKind::Group, id, &request).await;
-            if let Some(group) = response.iter().flat_map(|it| &it.groups).find(|it| it.error_code == 0) {
-                return Some(group.authorized_operations);
-            }
-        };
-    }
-    ask!(DescribeGroupsRequest, groups);
-    ask!(ConsumerGroupDescribeRequest, group_ids);
-    ask!(ShareGroupDescribeRequest, group_ids);
-    ask!(StreamsGroupDescribeRequest, group_ids);
-    None
 }
 
 impl fmt::Display for Permission<'_> {

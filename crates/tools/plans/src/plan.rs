@@ -55,6 +55,21 @@ impl Plan {
         result.map_err(|error| self.warn(format!("Failed to check {what}: {error}."))).ok()
     }
 
+    /// Like [`Self::known`], for a detail that is silently left out if the user may not see it, or the brokers lack it.
+    pub fn detail<T>(&mut self, what: &str, result: Result<T, ClientError>) -> Option<T> {
+        match result.as_ref().err().and_then(ClientError::code) {
+            Some(ErrorCode::ClusterAuthorizationFailed | ErrorCode::UnsupportedVersion) => None,
+            _ => self.known(what, result),
+        }
+    }
+
+    /// Adds the consequences of a change that is part of this one.
+    pub fn include(&mut self, part: Self) {
+        self.losses.extend(part.losses);
+        self.warnings.extend(part.warnings);
+        self.refusal = self.refusal.take().or(part.refusal);
+    }
+
     #[must_use]
     pub fn is_destructive(&self) -> bool {
         !self.losses.is_empty()

@@ -1,6 +1,7 @@
 //! Forecasts what retention deletes.
 
 mod incoming;
+pub(crate) mod stored;
 
 use client::{ClientError, Cluster};
 
@@ -41,14 +42,4 @@ impl Retention {
             uses_append_time: value_of("message.timestamp.type") == Some("LogAppendTime"),
         }
     }
-}
-
-/// Formats milliseconds as `3d4h`, rounded up to a second.
-fn span(ms: i64) -> String {
-    client::text::span(ms.max(0).unsigned_abs().div_ceil(1000))
-}
-
-/// Formats a count with thousands separators: `1,200 records`.
-pub(crate) fn records(count: u64) -> String {
-    format!("{} record{}", client::text::count(count), if count == 1 { "" } else { "s" })
 }

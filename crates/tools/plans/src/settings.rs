@@ -3,8 +3,11 @@
 use std::collections::BTreeMap;
 
 use client::admin::configs::{self, Resource, ResourceKind};
-use client::{ClientError, Cluster};
+use client::{ClientError, Cluster, Topics};
+use config::ConfigSource;
 use protocol::messages::describe_configs::DescribeConfigsResourceResult;
+
+const TOPIC: i8 = ConfigSource::Topic as i8;
 
 /// A resource's configuration by key, with the source and the synonyms of each value.
 #[derive(Clone, Debug, Default)]
@@ -18,6 +21,40 @@ impl Settings {
 
     pub async fn of_topic(cluster: &Cluster, topic: &str) -> Result<Self, ClientError> {
         Self::of(cluster, Resource::new(ResourceKind::Topic, topic)).await
+    }
+
+    pub(crate) async fn of_any_broker(cluster: &Cluster) -> Result<Self, ClientError> {
+        let Some(broker) = cluster.metadata(Topics::None).await?.brokers.pop() else {
+            return Ok(Self::default());
+        };
+        Self::of(cluster, Resource::new(ResourceKind::Broker, &broker.id.to_string())).await
+    }
+
+    /// Returns the value that a topic sets itself.
+    #[must_use]
+    pub fn own(&self, key: &str) -> Option<&str> {
+        self.0.get(key).filter(|config| config.config_source == TOPIC)?.value.as_deref()
+    }
+
+    /// Returns the value that a topic has without its own. DescribeConfigs does not reveal one that comes from a broker key in
+    /// another unit, such as `log.retention.hours`.
+    pub(crate) fn inherited(&self, key: &str) -> Option<String> {
+        let config = self.0.get(key)?;
+        let value = match config.config_source {
+            TOPIC => &config.synonyms.iter().find(|synonym| synonym.source != TOPIC)?.value,
+            _ => &config.value,
+        };
+        value.as_deref().map(str::to_owned)
+    }
+
+    #[cfg(test)]
+    pub(crate) fn with(pairs: &[(&str, &str)]) -> Self {
+        let config = |(key, value): &(&str, &str)| DescribeConfigsResourceResult {
+            name: (*key).into(),
+            value: Some((*value).into()),
+            ..DescribeConfigsResourceResult::default()
+        };
+        pairs.iter().map(config).collect::<Vec<_>>().into()
     }
 
     #[must_use]

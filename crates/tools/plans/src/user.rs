@@ -18,6 +18,8 @@ use crate::{Operation, Permission, Plan, Settings};
 /// Iteration counts by mechanism.
 type Credentials = BTreeMap<ScramMechanism, i32>;
 
+/// Ottla describes this key if it is named.
+const INTER_BROKER_USER: &str = "ottla.inter.broker.scram.user";
 /// The stronger mechanism comes first.
 pub const MECHANISMS: [ScramMechanism; 2] = [ScramMechanism::Sha512, ScramMechanism::Sha256];
 
@@ -86,7 +88,7 @@ async fn new_password(
     let mut plan = Plan::new(format!("replace the password of user {user}"));
     let mut credentials = credentials_to_change(cluster, user, &mut plan).await?;
     let is_new_user = credentials.is_empty();
-    let brokers = plan.known("which mechanisms the listeners offer", broker_settings(cluster).await);
+    let brokers = plan.known("which mechanisms the listeners offer", broker_settings(cluster, &[]).await);
     let offered = brokers.as_deref().map_or_default(offered_by);
     let is_usable = credentials.keys().any(|known| offered.is_empty() || offered.contains(known));
     let default = offered.first().copied().unwrap_or(MECHANISMS[0]);
@@ -106,8 +108,12 @@ async fn new_password(
     if brokers.is_some() && offered.is_empty() {
         plan.warn(format!("No listener offers SCRAM yet, so {user} cannot authenticate with this password."));
     }
-    if !is_new_user && brokers.is_some_and(|brokers| may_be_of_brokers(&brokers, user)) {
-        plan.warn(format!("If the brokers authenticate as {user}, give them the new password too."));
+    if !is_new_user
+        && broker_settings(cluster, &[INTER_BROKER_USER]).await.is_ok_and(|it| is_of_brokers(&it, user))
+    {
+        plan.warn(format!(
+            "The brokers authenticate as {user}. Until they have this password, they cannot open connections to each other."
+        ));
     }
     Ok(PasswordChange { plan, is_new_user, user: user.to_owned(), credentials })
 }
@@ -158,8 +164,13 @@ pub async fn deletion(cluster: &Cluster, user: &str) -> Result<Deletion, ClientE
             }
         }
     }
-    if broker_settings(cluster).await.is_ok_and(|brokers| may_be_of_brokers(&brokers, user)) {
-        plan.destroys(format!("If the brokers authenticate as {user}, replication stops."));
+    let brokers = broker_settings(cluster, &[INTER_BROKER_USER]).await;
+    let brokers = plan.known(&format!("whether the brokers authenticate as {user}"), brokers);
+    if brokers.is_some_and(|brokers| is_of_brokers(&brokers, user)) {
+        let reason = format!(
+            "the brokers authenticate as {user}, so replication would stop; give them another user first"
+        );
+        plan.refuse(ErrorCode::PolicyViolation, reason);
     }
     Ok(Deletion { plan, user: user.to_owned(), credentials })
 }
@@ -188,7 +199,7 @@ impl Deletion {
 
 /// Returns the mechanisms that a listener of any broker offers, in the order of [`MECHANISMS`].
 pub async fn offered_mechanisms(cluster: &Cluster) -> Result<Vec<ScramMechanism>, ClientError> {
-    Ok(offered_by(&broker_settings(cluster).await?))
+    Ok(offered_by(&broker_settings(cluster, &[]).await?))
 }
 
 fn refuse_unknown(plan: &mut Plan, user: &str) {
@@ -221,12 +232,15 @@ async fn await_credentials(cluster: &Cluster, user: &str, expected: &Credentials
     }
 }
 
-/// Returns the settings of the brokers that respond, which needs DescribeConfigs on the cluster.
-async fn broker_settings(cluster: &Cluster) -> Result<Vec<Settings>, ClientError> {
+/// Returns these settings, or all, of the brokers that respond. That needs DescribeConfigs on the cluster.
+async fn broker_settings(cluster: &Cluster, keys: &[&str]) -> Result<Vec<Settings>, ClientError> {
     let brokers = cluster.metadata(Topics::None).await?.brokers;
     let resources: Vec<_> =
         brokers.iter().map(|broker| Resource::new(ResourceKind::Broker, &broker.id.0.to_string())).collect();
-    let described = configs::describe(cluster, &resources, false).await.into_iter().map(|(_, result)| result);
+    let described = configs::describe_keys(cluster, &resources, keys, configs::Details::default())
+        .await
+        .into_iter()
+        .map(|(_, result)| result);
     let (known, failed): (Vec<_>, Vec<_>) = described.partition(Result::is_ok);
     let results = if known.is_empty() { failed } else { known };
     results.into_iter().map(|result| result.map(Settings::from)).collect()
@@ -254,14 +268,8 @@ fn sasl_mechanisms<'a>(value_of: impl Fn(&str) -> Option<&'a str>) -> Vec<&'a st
     mechanisms
 }
 
-/// Brokers do not reveal their own user, but it is normally a super user.
-fn may_be_of_brokers(brokers: &[Settings], user: &str) -> bool {
-    let principal = Principal::user(user).to_string();
-    brokers.iter().any(|settings| {
-        let mechanism = settings.text("sasl.mechanism.inter.broker.protocol").unwrap_or_default();
-        let mut super_users = settings.text("super.users").unwrap_or_default().split(';');
-        mechanism.starts_with("SCRAM-") && super_users.any(|known| known.trim() == principal)
-    })
+fn is_of_brokers(brokers: &[Settings], user: &str) -> bool {
+    brokers.iter().any(|settings| settings.text(INTER_BROKER_USER) == Some(user))
 }
 
 #[test]

@@ -157,7 +157,7 @@ impl From<ClientError> for Failure {
 
 impl From<Refusal> for Failure {
     fn from(Refusal { code, message }: Refusal) -> Self {
-        Self { code: code.name().to_owned(), message, hint: hint(code, true) }
+        Self { code: code.name().to_owned(), message: format!("{message} ({code})"), hint: hint(code, true) }
     }
 }
 

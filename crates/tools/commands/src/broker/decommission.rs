@@ -4,16 +4,15 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use clap::Args;
+use client::Topics;
 use client::admin::balancing::{self, NodeChange};
-use client::admin::quorum;
-use client::{Metadata, Topics};
 use model::{BrokerId, clamp};
+use plans::nodes::{self, Node, is_leaving};
 use protocol::balancing::{BalancingResponse, NodeProgress, state};
 use serde_json::json;
 
 use crate::common::{Common, Session};
 use crate::modes::{self, Pending};
-use crate::partition::placement;
 use crate::throttle::{ThrottleArg, rate};
 use crate::ui::{Failure, Outcome};
 use crate::words::{parse_span, plural, size};
@@ -42,23 +41,20 @@ pub(super) async fn run(session: &Session, args: &DecommissionArgs) -> Result<Ou
     let ids: BTreeSet<BrokerId> = args.ids.iter().copied().map(BrokerId).collect();
     let ids: Vec<BrokerId> = ids.into_iter().collect();
     // This also finds other brokers to ask, in case the bootstrap broker is one that leaves.
-    let metadata = session.cluster.metadata(Topics::None).await?;
+    session.cluster.metadata(Topics::None).await?;
     let before = modes::describe(session, ON_KAFKA).await?;
+    let change = match args.cancel {
+        true => NodeChange::CancelDecommission,
+        false => NodeChange::StartDecommission(args.rate.throttle.unwrap_or_default()),
+    };
+    let planned = Box::pin(nodes::plan(&session.cluster, &before, &ids, change)).await?;
+    let is_approved = session.approve(&planned.plan)?;
     if args.cancel {
         return cancel(session, &before, &ids).await;
     }
-    if session.common.dry_run {
-        return preview(session, &before, &metadata, &ids).await;
+    if !is_approved {
+        return Ok(preview(&before, &planned.nodes));
     }
-    let new: Vec<BrokerId> = ids.iter().copied().filter(|id| !is_leaving(&before, *id)).collect();
-    if !new.is_empty() {
-        let names: Vec<String> = new.iter().map(ToString::to_string).collect();
-        session.confirm_destructive(&format!(
-            "Empty broker {} and remove it from the cluster?",
-            names.join(", ")
-        ))?;
-    }
-    let change = NodeChange::StartDecommission(args.rate.throttle.unwrap_or_default());
     let mut report = balancing::change(&session.cluster, &ids, change).await?;
     let mut outcome = Outcome::default();
     if let Some(limit) = args.wait {
@@ -86,10 +82,6 @@ pub(super) async fn run(session: &Session, args: &DecommissionArgs) -> Result<Ou
     Ok(outcome)
 }
 
-fn is_leaving(report: &BalancingResponse, id: BrokerId) -> bool {
-    matches!(modes::mode(report, id), state::DECOMMISSIONING | state::DECOMMISSIONED)
-}
-
 fn pending(report: &BalancingResponse, ids: &[BrokerId]) -> Option<Pending> {
     let nodes = ids.iter().filter_map(|id| balancing::node(report, *id));
     let running: Vec<&NodeProgress> = nodes.filter(|node| &*node.state == state::DECOMMISSIONING).collect();
@@ -115,43 +107,20 @@ fn status(node: &NodeProgress) -> String {
     )
 }
 
-/// Reports what each node would lose, and fails for the replicas that could not move now.
-async fn preview(
-    session: &Session,
-    report: &BalancingResponse,
-    metadata: &Metadata,
-    ids: &[BrokerId],
-) -> Result<Outcome, Failure> {
-    let placement = placement::load(session).await?;
-    let (quorum, _) = quorum::describe(&session.cluster).await?;
+fn preview(report: &BalancingResponse, nodes: &[Node]) -> Outcome {
     let mut outcome = Outcome::default();
-    for id in ids.iter().copied() {
-        if modes::mode(report, id) == state::DECOMMISSIONED {
-            outcome.done(&format!("broker {id} is decommissioned"), modes::item_of(report, id));
+    for Node { id, replicas, is_voter, .. } in nodes {
+        if modes::mode(report, *id) == state::DECOMMISSIONED {
+            outcome.done(&format!("broker {id} is decommissioned"), modes::item_of(report, *id));
             continue;
         }
-        let is_voter = quorum.current_voters.iter().any(|voter| voter.replica_id == id.0);
-        if is_voter && quorum::is_static(&quorum) {
-            let message =
-                format!("node {id} is a voter of a static quorum, which the controller cannot change");
-            outcome.fail(Failure::new("INVALID_REQUEST", message).with_hint(
-                "remove it from controller.quorum.voters first, or run `ottla feature upgrade kraft.version=1`",
-            ));
-        }
-        let replicas = placement.replicas_on(id);
-        if !is_voter && replicas == 0 {
-            modes::check_registered(session, metadata, id).await?;
-        }
-        let vote = if is_voter { " and lose its vote" } else { "" };
+        let vote = if *is_voter { " and lose its vote" } else { "" };
         outcome.done(
-            &format!("broker {id} would give up {}{vote}", plural(replicas, "replica")),
+            &format!("broker {id} would give up {}{vote}", plural(*replicas, "replica")),
             json!({ "broker": id.0, "changed": false, "replicas": replicas, "voter": is_voter }),
         );
     }
-    // Running decommissions need brokers for their replicas too.
-    let running = report.nodes.iter().map(|node| BrokerId(node.node_id)).filter(|id| is_leaving(report, *id));
-    let leaving: Vec<BrokerId> = ids.iter().copied().chain(running).collect();
-    Ok(placement.obstacles_to_decommission(&leaving).into_iter().fold(outcome, Outcome::failed))
+    outcome
 }
 
 async fn cancel(session: &Session, before: &BalancingResponse, ids: &[BrokerId]) -> Result<Outcome, Failure> {

@@ -7,6 +7,7 @@ use client::admin::balancing::{self, NodeChange};
 use client::admin::partitions;
 use client::{ClientError, Metadata, Partition, Topics};
 use model::{BrokerId, clamp};
+use plans::nodes::{self, Node};
 use protocol::balancing::{BalancingResponse, state};
 use serde_json::json;
 
@@ -34,33 +35,25 @@ pub(crate) struct MaintenanceArgs {
 pub(super) async fn run(session: &Session, args: &MaintenanceArgs) -> Result<Outcome, Failure> {
     let id = BrokerId(args.id);
     // This also finds other brokers to ask, in case the bootstrap broker stops.
-    let metadata = session.cluster.metadata(Topics::None).await?;
+    session.cluster.metadata(Topics::None).await?;
     let before = modes::describe(session, ON_KAFKA).await?;
-    if session.common.dry_run {
-        modes::check_registered(session, &metadata, id).await?;
-        return preview(session, id, args.end).await;
+    let change = if args.end { NodeChange::EndMaintenance } else { NodeChange::StartMaintenance };
+    let planned = Box::pin(nodes::plan(&session.cluster, &before, &[id], change)).await?;
+    if !session.approve(&planned.plan)? {
+        let mut outcome = Outcome::default();
+        planned.nodes.iter().for_each(|node| preview(node, args.end, &mut outcome));
+        return Ok(outcome);
     }
     if args.end { end(session, &before, id, args.wait).await } else { start(session, id, args.wait).await }
 }
 
-async fn preview(session: &Session, id: BrokerId, ends: bool) -> Result<Outcome, Failure> {
-    let metadata = session.cluster.metadata(Topics::All).await?;
-    let mut outcome = Outcome::default();
-    if ends {
-        let away = led_elsewhere(&metadata, id).count();
-        let line = format!("broker {id} would take back {}", plural(away, "leadership"));
-        outcome.done(&line, json!({ "broker": id.0, "changed": false, "leaderships": away }));
-        return Ok(outcome);
+fn preview(Node { id, leads, kept, led_elsewhere, .. }: &Node, ends: bool, outcome: &mut Outcome) {
+    let (verb, count) = if ends { ("take back", *led_elsewhere) } else { ("hand over", leads - kept) };
+    let mut item = json!({ "broker": id.0, "changed": false, "leaderships": count });
+    if !ends {
+        item["kept"] = (*kept).into();
     }
-    let led = metadata.topics.iter().flat_map(|topic| &topic.partitions).filter(|p| p.leader == Some(id));
-    let (movable, kept): (Vec<&Partition>, Vec<&Partition>) = led.partition(|p| p.isr.len() > 1);
-    let mut line = format!("broker {id} would hand over {}", plural(movable.len(), "leadership"));
-    if !kept.is_empty() {
-        line.push_str(&format!(", and keep {} that no other replica is in sync for", kept.len()));
-    }
-    let item = json!({ "broker": id.0, "changed": false, "leaderships": movable.len(), "kept": kept.len() });
-    outcome.done(&line, item);
-    Ok(outcome)
+    outcome.done(&format!("broker {id} would {verb} {}", plural(count, "leadership")), item);
 }
 
 async fn start(session: &Session, id: BrokerId, wait: Option<Duration>) -> Result<Outcome, Failure> {

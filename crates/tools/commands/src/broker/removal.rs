@@ -7,12 +7,14 @@ use std::time::Duration;
 use client::admin::configs::{self, Change, Resource, ResourceKind};
 use client::admin::quorum;
 use client::{ClientError, Topics};
-use model::BrokerId;
+use model::{BrokerId, ErrorCode};
+use plans::{Operation, Permission, Plan};
+use protocol::messages::describe_cluster::DescribeClusterRequest;
 use serde_json::json;
 use tokio::time::Instant;
 
 use crate::common::Session;
-use crate::partition::{Assignment, Mover, Placement, placement};
+use crate::partition::{Mover, Placement, placement};
 use crate::throttle::ThrottleArg;
 use crate::ui::{Failure, Outcome, print_stderr};
 use crate::words::plural;
@@ -29,6 +31,12 @@ pub(super) async fn drain(
     rate: ThrottleArg,
     waits: bool,
 ) -> Result<Outcome, Failure> {
+    // Without these, replicas would stay behind unseen, or new ones would arrive.
+    for permission in [Permission::DESCRIBE_ALL_TOPICS, Permission::Cluster(Operation::AlterConfigs)] {
+        if let Some(refusal) = permission.refusal(&session.cluster).await {
+            return Err(refusal.into());
+        }
+    }
     let mover = Mover::new(session, rate, waits).await?;
     let broker = BrokerId(id);
     let plan = |current: &Placement| {
@@ -41,12 +49,16 @@ pub(super) async fn drain(
     };
     let mut current = placement::load(session).await?;
     let (mut moved, mut stuck) = plan(&current);
-    warn_before_drain(&current, broker, &moved);
-    let is_confirmed = if moved.is_empty() {
-        !session.common.dry_run
-    } else {
-        session.confirm_destructive(&format!("Move {}?", plural(moved.len(), "partition")))?
-    };
+    // Not an error: Apache Kafka before version 4.0 does not list a stopped broker.
+    if !current.has_broker(broker) && current.replicas_on(broker) == 0 {
+        print_stderr(&format!(
+            "warning: broker {id} is not in the cluster; `ottla broker list` shows the brokers"
+        ));
+    }
+    if moved.is_empty() && !stuck.is_empty() {
+        return Ok(stuck.into_iter().fold(Outcome::default(), Outcome::failed));
+    }
+    let is_confirmed = mover.approve(&moved).await?;
     if is_confirmed {
         cordon(session, id).await?;
         // Topics may have been created before the cordon took effect.
@@ -71,22 +83,6 @@ pub(super) async fn drain(
         Ok(outcome)
     };
     mover.throttled(&moved, work).await
-}
-
-fn warn_before_drain(current: &Placement, id: BrokerId, moved: &[Assignment]) {
-    // Not an error: Apache Kafka before version 4.0 does not list a stopped broker.
-    if !current.has_broker(id) && current.replicas_on(id) == 0 {
-        print_stderr(&format!(
-            "warning: broker {id} is not in the cluster; `ottla broker list` shows the brokers"
-        ));
-    }
-    let losses = current.rack_losses(moved);
-    if losses > 0 {
-        print_stderr(&format!(
-            "warning: {} will be in fewer racks, because no broker in another rack is available",
-            plural(losses, "partition")
-        ));
-    }
 }
 
 /// Confirms that the broker is empty, which it is not if a move was cancelled. The metadata may lag behind the controller.
@@ -149,11 +145,19 @@ async fn alter_cordon(
 }
 
 pub(super) async fn forget(session: &Session, id: i32, is_forced: bool) -> Result<Outcome, Failure> {
-    if !is_forced {
+    let mut plan = Plan::new(format!("unregister broker {id}"));
+    plan.require(&session.cluster, Permission::Cluster(Operation::Alter)).await;
+    if is_forced {
+        plan.destroys("Any replicas on it stay offline until they are reassigned.");
+    } else {
         check_has_no_replicas(session, BrokerId(id)).await?;
+        // The metadata omits the topics that the user may not describe, with their replicas.
+        plan.require(&session.cluster, Permission::DESCRIBE_ALL_TOPICS).await;
     }
-    let prompt = format!("Unregister broker {id}?");
-    let is_confirmed = session.confirm_destructive(&prompt)?;
+    if is_unregistered(session, id).await? {
+        plan.refuse(ErrorCode::BrokerIdNotRegistered, format!("broker {id} is not registered"));
+    }
+    let is_confirmed = session.ask(&plan)?;
     if is_confirmed {
         quorum::unregister(&session.cluster, BrokerId(id)).await?;
     }
@@ -164,6 +168,18 @@ pub(super) async fn forget(session: &Session, id: i32, is_forced: bool) -> Resul
         json!({ "broker": id, "forgotten": is_confirmed }),
     );
     Ok(outcome)
+}
+
+/// Returns false if that is unknown: Apache Kafka before version 4.0 does not list a stopped broker.
+async fn is_unregistered(session: &Session, id: i32) -> Result<bool, ClientError> {
+    let request =
+        DescribeClusterRequest { include_fenced_brokers: true, ..DescribeClusterRequest::default() };
+    match session.cluster.send_any(&request).await {
+        Err(ClientError::UnsupportedVersion { .. }) => Ok(false),
+        response => {
+            response.map(|it| it.error_code == 0 && it.brokers.iter().all(|broker| broker.broker_id != id))
+        }
+    }
 }
 
 async fn check_has_no_replicas(session: &Session, id: BrokerId) -> Result<(), Failure> {

@@ -2,6 +2,7 @@
 
 use clap::Args;
 use client::admin::groups;
+use plans::{Operation, Permission, Plan};
 use serde_json::json;
 
 use crate::common::{Common, Session};
@@ -38,20 +39,28 @@ pub(crate) struct RemoveMemberArgs {
 
 pub(super) async fn run(session: &Session, args: &DeleteArgs) -> Result<Outcome, Failure> {
     let names: Vec<&str> = args.groups.iter().map(String::as_str).collect();
-    let prompt = format!("Delete {} with all offsets: {}?", plural(names.len(), "group"), names.join(", "));
+    let planned = Box::pin(plans::groups::plan_deletion(&session.cluster, &names)).await;
     let mut outcome = Outcome::default();
-    if !session.confirm_destructive(&prompt)? {
-        for (name, found) in groups::describe(&session.cluster, &names).await {
-            match found {
-                Ok(_) => {
-                    outcome.done(&format!("would delete {name}"), json!({ "group": name, "deleted": false }));
-                }
-                Err(error) => outcome.fail(error),
+    let mut plan = Plan::default();
+    let mut wanted = Vec::new();
+    for (name, deletion) in names.into_iter().zip(planned) {
+        match deletion.map(|deletion| deletion.plan) {
+            Ok(Plan { refusal: Some(refusal), .. }) => outcome.fail(refusal),
+            Ok(part) => {
+                plan.include(part);
+                wanted.push(name);
             }
+            Err(error) => outcome.fail(error),
+        }
+    }
+    plan.action = format!("delete {}", plural(wanted.len(), "group"));
+    if !session.approve(&plan)? {
+        for name in wanted {
+            outcome.done(&format!("would delete {name}"), json!({ "group": name, "deleted": false }));
         }
         return Ok(outcome);
     }
-    for (name, deleted) in groups::delete(&session.cluster, &names).await {
+    for (name, deleted) in groups::delete(&session.cluster, &wanted).await {
         match deleted {
             Ok(()) => outcome.done(&format!("deleted {name}"), json!({ "group": name, "deleted": true })),
             Err(error) => outcome.fail(error),
@@ -63,9 +72,18 @@ pub(super) async fn run(session: &Session, args: &DeleteArgs) -> Result<Outcome,
 pub(super) async fn offsets(session: &Session, args: &DeleteOffsetsArgs) -> Result<Outcome, Failure> {
     let (name, requested) = &args.topic;
     let partitions = topic::partitions(session, name, requested.as_deref()).await?;
-    let prompt = format!("Delete the committed offsets of group {} for {name}?", args.group);
+    let planned = plans::groups::plan_offset_deletion(&session.cluster, &args.group, name, &partitions);
+    let (plan, partitions) = Box::pin(planned).await?;
     let mut outcome = Outcome::default();
-    if !session.confirm_destructive(&prompt)? {
+    let is_approved = session.approve(&plan)?;
+    if partitions.is_empty() {
+        outcome.done(
+            &format!("group {} has no such offsets", args.group),
+            json!({ "topic": name, "deleted": false }),
+        );
+        return Ok(outcome);
+    }
+    if !is_approved {
         let line = format!("would delete offsets of {}", plural(partitions.len(), "partition"));
         outcome.done(&line, json!({ "topic": name, "deleted": false }));
         return Ok(outcome);
@@ -101,11 +119,9 @@ pub(super) async fn members(session: &Session, args: &RemoveMemberArgs) -> Resul
             .with_hint("ottla group describe lists its members"));
     }
     let mut outcome = Outcome::default();
-    if !session.confirm_destructive(&format!(
-        "Remove {} from group {}?",
-        plural(members.len(), "member"),
-        args.group
-    ))? {
+    let mut plan = Plan::new(format!("remove {} from group {}", plural(members.len(), "member"), args.group));
+    plan.require(&session.cluster, Permission::Group(Operation::Read, &args.group)).await;
+    if !session.ask(&plan)? {
         for (member, _) in members {
             outcome.done(&format!("would remove {member}"), json!({ "member": member, "removed": false }));
         }

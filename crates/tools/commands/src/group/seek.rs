@@ -1,15 +1,14 @@
 //! `ottla group seek`
 
-use std::collections::HashMap;
-
 use clap::Args;
-use client::admin::groups::{self, GroupOffset};
+use client::admin::Wait;
+use plans::reset::{self, Request, Step, To};
 use serde_json::json;
 
 use crate::common::{Common, Session};
 use crate::topic;
 use crate::ui::{Failure, Outcome};
-use crate::words::{Position, parse_partitions, plural, starts_of};
+use crate::words::{Position, parse_partitions};
 
 #[derive(Args, Debug)]
 pub(crate) struct SeekArgs {
@@ -27,70 +26,62 @@ pub(crate) struct SeekArgs {
     /// Only these topics or partitions [default: all for which the group has committed offsets]
     #[arg(long = "topic", value_name = "TOPIC[:PARTITIONS]", value_parser = parse_partitions)]
     topics: Vec<(String, Option<Vec<i32>>)>,
+    /// Create the group if it does not exist, even if its name looks like a misspelling of another
+    #[arg(long)]
+    create: bool,
     #[command(flatten)]
     pub(crate) common: Common,
 }
 
 pub(super) async fn run(session: &Session, args: &SeekArgs) -> Result<Outcome, Failure> {
-    let cluster = &session.cluster;
-    let committed = groups::offsets(cluster, &args.group).await?;
-    let other = match &args.to_group {
-        Some(group) => groups::offsets(cluster, group).await?,
-        None => Vec::new(),
-    };
-    let mut partitions = topic::partitions_of_all(session, &args.topics).await?;
-    if args.topics.is_empty() {
-        let all = if args.to_group.is_some() { &other } else { &committed };
-        partitions.extend(all.iter().map(|found| (found.topic.clone(), found.partition)));
-    }
-    let find = |all: &[GroupOffset], (topic, index): &(String, i32)| {
-        groups::find_offset(all, topic, *index).map(|found| found.offset)
-    };
-    if args.to_group.is_some() {
-        partitions.retain(|key| find(&other, key).is_some());
-    }
-    if partitions.is_empty() {
-        let message =
-            format!("group {} has no committed offsets: specify its topics with --topic", args.group);
-        return Err(Failure::new("NO_OFFSETS", message));
-    }
-    let offsets = match args.to {
-        Some(Position::Committed) => {
+    let to = match (args.to, &args.to_group) {
+        (Some(Position::Committed), _) => {
             return Err(Failure::usage("the offsets are already at that position".to_owned()));
         }
-        Some(position) => topic::targets_of(session, &partitions, position).await?,
-        None => {
-            let firsts = starts_of(cluster, &partitions, Position::Start, false).await?;
-            let ends = starts_of(cluster, &partitions, Position::End, false).await?;
-            let wanted = partitions.iter().zip(firsts.iter().zip(&ends)).map(|(key, (first, end))| {
-                let from = if args.by.is_some() { find(&committed, key) } else { find(&other, key) };
-                from.unwrap_or(*first).saturating_add(args.by.unwrap_or(0)).clamp(*first, (*end).max(*first))
-            });
-            wanted.collect()
-        }
+        (Some(Position::Start), _) => To::Start,
+        (Some(Position::End), _) => To::BeforeEnd(0),
+        (Some(Position::Last(count)), _) => To::BeforeEnd(count),
+        (Some(Position::Offset(offset)), _) => To::Offset(offset),
+        (Some(Position::Time(ms)), _) => To::Time(ms),
+        (None, Some(group)) => To::Group(group),
+        (None, None) => To::Shift(args.by.unwrap_or(0)),
     };
-    let moves: Vec<(String, i32, i64)> = partitions
-        .iter()
-        .zip(offsets)
-        .map(|((topic, index), offset)| (topic.clone(), *index, offset))
-        .collect();
-    let prompt =
-        format!("Reset the offsets of group {} in {}?", args.group, plural(moves.len(), "partition"));
-    let is_confirmed = session.confirm_destructive(&prompt)?;
+    let partitions = topic::partitions_of_all(session, &args.topics).await?;
+    let request = Request {
+        group: &args.group,
+        partitions: &partitions,
+        to,
+        is_new: args.create,
+        wait: Wait::ForFailover,
+    };
+    let mut reset = Box::pin(reset::plan(&session.cluster, request)).await?;
+    if let Some((_, error)) = reset.unavailable.pop() {
+        return Err(error.into());
+    }
+    if reset.steps.is_empty() && reset.plan.refusal.is_none() {
+        let message = match &args.to_group {
+            Some(group) => format!("group {group} has no committed offsets to copy"),
+            None => format!("group {} has no committed offsets: specify its topics with --topic", args.group),
+        };
+        return Err(Failure::new("NO_OFFSETS", message));
+    }
+    let is_approved = session.approve(&reset.plan)?;
+    let results = if is_approved {
+        reset::apply(&session.cluster, &args.group, &reset.steps).await?
+    } else {
+        Vec::new()
+    };
+    let mut results = results.into_iter();
     let mut outcome = Outcome::default();
-    let refused = if is_confirmed { groups::commit(cluster, &args.group, &moves).await? } else { Vec::new() };
-    let refused: HashMap<_, _> = refused.into_iter().collect();
-    for (topic, index, offset) in &moves {
-        let name = format!("{topic}-{index}");
-        let before = find(&committed, &(topic.clone(), *index));
-        if let Some(Err(error)) = refused.get(&name) {
-            outcome.fail(error.clone());
+    for Step { topic, partition, from, to, .. } in reset.steps {
+        if let Some(Err(error)) = results.next() {
+            outcome.fail(error);
             continue;
         }
-        let from = before.map_or_else(String::new, |before| format!(" from {before}"));
-        let verb = if is_confirmed { "moved" } else { "would move" };
-        let item = json!({ "topic": topic, "partition": index, "from": before, "to": offset, "moved": is_confirmed });
-        outcome.done(&format!("{verb} {name}{from} to {offset}"), item);
+        let origin = from.map_or_else(String::new, |from| format!(" from {from}"));
+        let verb = if is_approved { "moved" } else { "would move" };
+        let item = json!({ "topic": topic, "partition": partition, "from": from, "to": to, "moved": is_approved, "new_group": reset.creates_group });
+        outcome.done(&format!("{verb} {topic}-{partition}{origin} to {to}"), item);
     }
     Ok(outcome)
 }

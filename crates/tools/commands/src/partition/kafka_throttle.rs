@@ -9,9 +9,9 @@ use std::time::Duration;
 use client::admin::configs::{self, Change, Details, KeyChange, Resource, ResourceKind};
 use client::{ClientError, Metadata, Topics};
 use model::{BrokerId, ErrorCode};
+use plans::moves::Assignment;
 use tokio::time::Instant;
 
-use super::plan::Assignment;
 use crate::common::Session;
 use crate::interrupt::Interrupts;
 use crate::modes::is_transient;

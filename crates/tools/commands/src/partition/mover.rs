@@ -8,12 +8,12 @@ use client::admin::balancing::{Throttle, limit};
 use client::admin::partitions::{self, ReassignOptions};
 use client::{ClientError, Metadata, Topics};
 use model::ErrorCode;
+use plans::moves::Assignment;
 use protocol::messages::list_partition_reassignments::OngoingPartitionReassignment;
 use serde_json::json;
 use tokio::time::Instant;
 
 use super::kafka_throttle::KafkaThrottle;
-use super::plan::Assignment;
 use crate::common::Session;
 use crate::interrupt::Interrupts;
 use crate::modes;
@@ -47,9 +47,6 @@ impl<'a> Mover<'a> {
             throttle: rate.throttle.unwrap_or_default(),
             default_rate: None,
         };
-        if session.common.dry_run {
-            return Ok(mover);
-        }
         let report = modes::describe_if_possible(session).await?;
         mover.default_rate = report.map(|report| report.throttle_bytes_per_second);
         if mover.kafka_rate().is_some() && !waits {
@@ -65,6 +62,12 @@ impl<'a> Mover<'a> {
     /// Allows moves that change the replication factor.
     pub(super) fn resizing(self) -> Self {
         Self { may_resize: true, ..self }
+    }
+
+    /// Plans the moves, and asks before any. Returns whether to go on, which is false with `--dry-run`.
+    pub(crate) async fn approve(&self, moves: &[Assignment]) -> Result<bool, Failure> {
+        let plan = Box::pin(plans::moves::plan(&self.session.cluster, moves)).await?.plan;
+        if moves.is_empty() { self.session.approve(&plan) } else { self.session.ask(&plan) }
     }
 
     /// Runs `work`, which starts `moves` and waits for them, with Kafka's throttle settings if the cluster needs them.

@@ -7,17 +7,10 @@ use std::collections::{HashMap, HashSet};
 
 use balancer::{Broker, BrokerState, Obstacle, Options, Partition, Placer, Stuck};
 use model::BrokerId;
+use plans::moves::Assignment;
 
 use crate::ui::Failure;
 use crate::words::plural;
-
-/// A partition and its new replicas, the preferred leader first.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Assignment {
-    pub(crate) topic: String,
-    pub(crate) index: i32,
-    pub(crate) replicas: Vec<i32>,
-}
 
 /// The brokers and the partitions of a cluster.
 #[derive(Debug, Default)]
@@ -58,18 +51,6 @@ impl Placement {
             })
         };
         self.names.iter().zip(&self.partitions).filter_map(leaving).collect()
-    }
-
-    /// Counts the moves that leave their partition in fewer racks.
-    pub(crate) fn rack_losses(&self, moves: &[Assignment]) -> usize {
-        let rack_of: HashMap<i32, &str> =
-            self.brokers.iter().filter_map(|broker| Some((broker.id.0, broker.rack.as_deref()?))).collect();
-        let loses_rack = |(partition, moved): &(&Partition, &Assignment)| {
-            let old: HashSet<_> = partition.replicas.iter().filter_map(|id| rack_of.get(&id.0)).collect();
-            let new: HashSet<_> = moved.replicas.iter().filter_map(|id| rack_of.get(id)).collect();
-            new.len() < old.len()
-        };
-        self.with_partitions(moves).filter(loses_rack).count()
     }
 
     /// Returns the partitions whose running move `moves` redirects to brokers that it already involves.
@@ -159,12 +140,6 @@ impl Placement {
         let options = Options { is_drain: true, ..Options::EVACUATE };
         let plan = balancer::plan(&self.brokers_without(&[id]), &partitions, &options);
         (self.assignments(plan.moves), plan.stuck.iter().map(|stuck| self.failure(stuck)).collect())
-    }
-
-    /// Returns a failure for each replica that the controller could not move off these brokers now, disk space aside.
-    pub(crate) fn obstacles_to_decommission(&self, ids: &[BrokerId]) -> Vec<Failure> {
-        let plan = balancer::plan(&self.brokers_without(ids), &self.partitions, &Options::EVACUATE);
-        plan.stuck.iter().map(|stuck| self.failure(stuck)).collect()
     }
 
     /// Returns the brokers with those in `leaving` marked to be emptied. One that is no longer registered may still have replicas.
@@ -280,7 +255,6 @@ mod tests {
         let mut placement = cluster(7, 3, &[&[1, 2, 3][..], &[2, 3, 4], &[1, 5, 3]].repeat(6));
         let (drained, stuck) = placement.drain(BrokerId(1));
         assert_eq!((drained.len(), stuck.len()), (12, 0));
-        assert_eq!(placement.rack_losses(&drained), 0);
         let balanced = placement.balance();
         for moved in drained.iter().chain(&balanced) {
             let racks: BTreeSet<i32> = moved.replicas.iter().map(|id| id % 3).collect();
@@ -312,9 +286,7 @@ mod tests {
     fn only_a_drain_shares_a_rack_when_no_other_broker_is_left() {
         let mut placement = cluster(4, 2, &[&[1, 2]]);
         placement.brokers[2].state = BrokerState::Down;
-        assert_eq!(placement.obstacles_to_decommission(&[BrokerId(1)]).len(), 1);
         let (moves, stuck) = placement.drain(BrokerId(1));
-        assert_eq!(placement.rack_losses(&moves), 1);
         assert_eq!((targets(moves), stuck), (vec![vec![4, 2]], Vec::new()));
     }
 

@@ -1,9 +1,12 @@
 //! `ottla topic create`
 
 use clap::Args;
+use client::ClientError;
 use client::admin::configs::ResourceKind;
 use client::admin::topics::{self, NewTopic};
 use model::{ErrorCode, clamp};
+use plans::Settings;
+use plans::config::is_same_value;
 use serde_json::json;
 
 use crate::common::{Common, Session};
@@ -24,7 +27,7 @@ pub(crate) struct CreateArgs {
     /// A topic configuration setting, such as retention.ms=7d or segment.bytes=1GiB; repeatable
     #[arg(short = 'c', long = "set", value_name = "KEY=VALUE", value_parser = parse_assignment)]
     configs: Vec<(String, String)>,
-    /// Succeed if the topic already exists
+    /// Succeed if the topic already exists, and say how it differs
     #[arg(long)]
     if_not_exists: bool,
     #[command(flatten)]
@@ -64,10 +67,51 @@ pub(super) async fn run(session: &Session, args: &CreateArgs) -> Result<Outcome,
                 outcome.done(&line, item);
             }
             Err(error) if args.if_not_exists && error.code() == Some(ErrorCode::TopicAlreadyExists) => {
-                outcome.done(&format!("{name} exists"), json!({ "topic": name, "created": false }));
+                let differences = differences(session, &name, args, &configs).await;
+                let line = match &differences {
+                    Ok(found) if found.is_empty() => format!("{name} exists"),
+                    Ok(found) => format!("{name} exists, but differs: {}", found.join("; ")),
+                    Err(error) => format!("{name} exists, and may differ: {error}"),
+                };
+                if session.common.quiet && !differences.as_ref().is_ok_and(Vec::is_empty) {
+                    outcome.note(&format!("warning: {line}"));
+                }
+                outcome
+                    .done(&line, json!({ "topic": name, "created": false, "differences": differences.ok() }));
             }
             Err(error) => outcome.fail(known.explain(error.into(), &keys)),
         }
     }
     Ok(outcome)
+}
+
+/// Compares an existing topic with what the options ask for.
+async fn differences(
+    session: &Session,
+    name: &str,
+    args: &CreateArgs,
+    configs: &[(String, String)],
+) -> Result<Vec<String>, ClientError> {
+    let mut found = Vec::new();
+    if args.partitions.is_some() || args.replicas.is_some() {
+        let topic = session.cluster.await_topic(name).await?;
+        let count = topic.partitions.len();
+        if let Some(wanted) = args.partitions.filter(|wanted| clamp::limit(*wanted) != count && *wanted > 0) {
+            found.push(format!("it has {}, not {wanted}", plural(count, "partition")));
+        }
+        let factor = topic.partitions.iter().map(|partition| partition.replicas.len()).min().unwrap_or(0);
+        if let Some(wanted) = args.replicas.filter(|wanted| clamp::limit(*wanted) != factor && *wanted > 0) {
+            found.push(format!("it has {}, not {wanted}", plural(factor, "replica")));
+        }
+    }
+    if !configs.is_empty() {
+        let settings = Settings::of_topic(&session.cluster, name).await?;
+        for (key, wanted) in configs {
+            match settings.text(key) {
+                Some(value) if is_same_value(value, wanted) => {}
+                value => found.push(format!("{key} is {}, not {wanted}", value.unwrap_or("unset"))),
+            }
+        }
+    }
+    Ok(found)
 }

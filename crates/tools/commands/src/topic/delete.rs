@@ -1,8 +1,8 @@
 //! `ottla topic delete`
 
 use clap::Args;
-use client::admin::topic_by_id;
 use model::ErrorCode;
+use plans::{Plan, delete_topics};
 use serde_json::json;
 
 use crate::common::{Common, Session};
@@ -31,16 +31,26 @@ pub(super) async fn run(session: &Session, args: &DeleteArgs) -> Result<Outcome,
     if found.is_empty() {
         return Ok(outcome);
     }
-    let names: Vec<&str> = found.iter().map(|topic| &*topic.name).collect();
-    let prompt = format!("Delete {} with all records: {}?", plural(names.len(), "topic"), names.join(", "));
-    if !session.confirm_destructive(&prompt)? {
-        for name in names {
+    let mut plan = Plan::default();
+    let mut wanted = Vec::new();
+    for (topic, deletion) in found.iter().zip(Box::pin(delete_topics::plan(&session.cluster, &found)).await) {
+        let denial = deletion.denial.filter(|_| session.common.dry_run);
+        match denial.or_else(|| deletion.plan.refusal.clone()) {
+            Some(refusal) => outcome.fail(refusal),
+            None => {
+                plan.include(deletion.plan);
+                wanted.push((&*topic.name, topic.id));
+            }
+        }
+    }
+    plan.action = format!("delete {}", plural(wanted.len(), "topic"));
+    if !session.approve(&plan)? {
+        for (name, _) in wanted {
             outcome.done(&format!("would delete {name}"), json!({ "topic": name, "deleted": false }));
         }
         return Ok(outcome);
     }
-    let wanted: Vec<_> = found.iter().map(|topic| (&*topic.name, topic.id)).collect();
-    for (name, deleted) in topic_by_id::delete(&session.cluster, &wanted).await? {
+    for (name, deleted) in delete_topics::apply(&session.cluster, &wanted).await? {
         match deleted {
             Ok(()) => outcome.done(&format!("deleted {name}"), json!({ "topic": name, "deleted": true })),
             Err(error) => outcome.fail(error),

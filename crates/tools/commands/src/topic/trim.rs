@@ -7,7 +7,7 @@ use serde_json::json;
 
 use crate::common::{Common, Session};
 use crate::ui::{Failure, Outcome};
-use crate::words::{Position, count, parse_partitions, starts_of};
+use crate::words::{Position, parse_partitions};
 
 #[derive(Args, Debug)]
 pub(crate) struct TrimArgs {
@@ -24,14 +24,14 @@ pub(crate) struct TrimArgs {
 pub(super) async fn run(session: &Session, args: &TrimArgs) -> Result<Outcome, Failure> {
     let (topic, requested) = &args.topic;
     let partitions = super::partitions(session, topic, requested.as_deref()).await?;
-    let id = session.cluster.topic(topic).await?.id;
-    let starts = starts_of(&session.cluster, &partitions, Position::Start, false).await?;
+    let found = session.cluster.topic(topic).await?;
+    let id = found.id;
     let before = super::targets_of(session, &partitions, args.before).await?;
-    let records: i64 = starts.iter().zip(&before).map(|(start, before)| (before - start).max(0)).sum();
-    let records = count(records.unsigned_abs());
-    let wanted: Vec<(i32, i64)> = partitions.iter().map(|(_, index)| *index).zip(before).collect();
+    let before = partitions.iter().map(|(_, index)| *index).zip(before).collect();
+    let trim = Box::pin(plans::trim::plan(&session.cluster, &found, &before)).await;
+    let wanted: Vec<(i32, i64)> = trim.deleted.iter().map(|(index, range)| (*index, range.end)).collect();
     let mut outcome = Outcome::default();
-    if !session.confirm_destructive(&format!("Delete up to {records} records of {topic}?"))? {
+    if !session.approve(&trim.plan)? {
         for (index, before) in wanted {
             let item = json!({ "topic": topic, "partition": index, "start": before, "deleted": false });
             outcome.done(&format!("{topic}-{index} would start at {before}"), item);

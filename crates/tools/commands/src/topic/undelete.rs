@@ -35,10 +35,9 @@ pub(super) async fn run(session: &Session, args: &UndeleteArgs) -> Result<Outcom
         return Ok(Outcome::table(COLUMNS, deleted.iter().map(item).collect()));
     };
     let topic = choose(&deleted, wanted)?;
-    let (name, dry_run) = (&*topic.name, session.common.dry_run);
+    let name = &*topic.name;
     let mut outcome = Outcome::default();
-    if dry_run {
-        deleted_topics::bring_back(&session.cluster, topic, true).await?;
+    if !session.approve(&plans::undelete::plan(&session.cluster, topic).await?)? {
         outcome.done(&format!("would restore {name}"), item(topic));
         return Ok(outcome);
     }

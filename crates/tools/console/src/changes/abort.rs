@@ -5,13 +5,13 @@ use std::collections::HashMap;
 use axum::http::StatusCode;
 use client::admin::termination::{self, OpenTransaction, Termination};
 use client::admin::transactions;
-use protocol::messages::describe_transactions::TransactionState;
+use plans::transactions::plan_termination;
+use plans::{Operation, Permission};
 use serde::Deserialize;
 use serde_json::{Value, json};
 use tokio::time::timeout;
 
-use super::permission::Permission;
-use super::preview::{Preview, applied, outdated};
+use super::preview::{Preview, applied, failure, outdated};
 use crate::answer::{Failure, Page};
 use crate::ask::BROKER_TIMEOUT;
 use crate::missing::Missing;
@@ -28,38 +28,36 @@ pub(super) struct Plan {
 }
 
 pub(super) async fn preview(user: &User, id: &str) -> Result<Page, Failure> {
-    let state = termination::describe(&user.cluster, id).await?;
-    let mut preview = Preview::destructive(id);
+    let planned = plan_termination(&user.cluster, id).await?;
+    let state = planned.state;
+    let mut preview = Preview::of(planned.plan, id);
     let is_open = OpenTransaction::of(&state).is_some();
-    preview.block(
-        (!is_open).then(|| format!("The transaction is no longer open ({}).", state.transaction_state)),
-    );
     let age_ms = is_open.then(|| user.now().saturating_sub(state.transaction_start_time_ms).max(0));
     let body = json!({
         "id": id,
         "age_ms": age_ms,
         "timeout_ms": state.transaction_timeout_ms,
-        "partitions": partitions(user, &state, &mut preview.missing).await?,
+        "partitions": partitions(user, state.producer_id, &planned.partitions, &mut preview.missing).await?,
     });
     let plan = json!({ "producer": state.producer_id, "epoch": state.producer_epoch, "started": state.transaction_start_time_ms });
     Ok(preview.into_page(body, plan, user.ottla_command("txn terminate").argument(id)))
 }
 
 /// Returns the transaction's first offset in each partition, and the number of records from there on, which it holds back.
-async fn partitions(user: &User, state: &TransactionState, missing: &mut Missing) -> Result<Value, Failure> {
-    let mut keys: Vec<PartitionKey> = Vec::new();
-    for topic in &state.topics {
-        keys.extend(topic.partitions.iter().map(|index| (topic.topic.to_string(), *index)));
-    }
-    keys.sort();
-    let ends = find(user, &Topology::of_all(user).await?, keys.clone(), LATEST, missing).await;
+async fn partitions(
+    user: &User,
+    producer_id: i64,
+    keys: &[PartitionKey],
+    missing: &mut Missing,
+) -> Result<Value, Failure> {
+    let ends = find(user, &Topology::of_all(user).await?, keys.to_vec(), LATEST, missing).await;
     let reachable: Vec<PartitionKey> = ends.keys().cloned().collect();
     let producers = timeout(BROKER_TIMEOUT, transactions::producers(&user.cluster, &reachable)).await;
     let mut firsts = HashMap::new();
     for (key, producers) in reachable.iter().zip(producers.unwrap_or_default()) {
         match producers {
             Ok(producers) => {
-                let own = producers.iter().find(|producer| producer.producer_id == state.producer_id);
+                let own = producers.iter().find(|producer| producer.producer_id == producer_id);
                 firsts.extend(
                     own.map(|own| (key, own.current_txn_start_offset)).filter(|(_, first)| *first >= 0),
                 );
@@ -78,7 +76,8 @@ async fn partitions(user: &User, state: &TransactionState, missing: &mut Missing
 pub(super) async fn apply(user: &User, id: &str, plan: Plan) -> Result<Page, Failure> {
     let open =
         OpenTransaction { producer_id: plan.producer, producer_epoch: plan.epoch, started_ms: plan.started };
-    let failure = |error| Permission::WriteTransactionalId(id).failure("abort the transaction", error);
+    let failure =
+        |error| failure(Permission::TransactionalId(Operation::Write, id), "abort the transaction", error);
     match termination::terminate(&user.cluster, id, open).await.map_err(failure)? {
         Termination::Aborted => Ok(applied(json!({ "id": id }), Missing::default())),
         Termination::AlreadyEnded => Err(outdated("the transaction of the preview has ended")),

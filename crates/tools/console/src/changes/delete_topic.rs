@@ -2,20 +2,19 @@
 
 use std::collections::BTreeMap;
 
-use client::admin::{deleted_topics, topic_by_id};
+use client::admin::deleted_topics;
 use client::text::count;
-use security::acl::Operation;
+use plans::logs::{self, Ranges};
+use plans::{Operation, Permission, delete_topics};
 use serde::Deserialize;
 use serde_json::json;
 use tokio::time::timeout;
 
-use super::permission::Permission;
-use super::preview::{Preview, applied, outdated};
+use super::preview::{Preview, applied, failure, groups, outdated};
 use super::target::Target;
-use crate::answer::{Failure, Page};
+use crate::answer::{Failure, Page, not_found};
 use crate::ask::BROKER_TIMEOUT;
 use crate::missing::Missing;
-use crate::offsets::LATEST;
 use crate::user::User;
 
 #[derive(Debug, Deserialize)]
@@ -38,58 +37,56 @@ pub(super) struct Plan {
 
 pub(super) async fn preview(user: &User, name: &str, form: Form) -> Result<Page, Failure> {
     let target = Target::load(user, name).await?.unprotected()?;
-    let mut preview = Preview::destructive(name);
-    if let Some(obstacle) = Permission::Topic(Operation::Delete, name).obstacle(user).await {
-        // The Delete permission on the cluster covers all topics, but brokers do not report it.
-        preview.warnings.push(format!("{obstacle} The deletion fails unless you have it on the cluster."));
-    }
-    let ranges = target.ranges(&mut preview.missing).await;
-    let mut body = target.contents(&ranges, &mut preview.missing).await;
-    body["undelete_ms"] = undelete_window_ms(&target, &mut preview.missing).await.into();
-    if ranges.len() < target.partitions.len() {
-        preview.warnings.push(
-            "Some partitions cannot be reached. Their records are deleted too, but are not counted here."
-                .to_owned(),
-        );
-    }
+    let deletion = delete_topics::plan(&user.cluster, std::slice::from_ref(&target.topic))
+        .await
+        .pop()
+        .ok_or_else(not_found)?;
+    let mut preview = Preview::of(deletion.plan, name);
+    preview.warnings.extend(
+        deletion
+            .denial
+            .map(|it| format!("{} The deletion fails unless you have it on the cluster.", it.sentence())),
+    );
+    let body = json!({
+        "topic": name,
+        "partitions": target.topic.partitions.len(),
+        "records": logs::count(&deletion.ranges),
+        "bytes": deletion.bytes,
+        "groups": groups(&deletion.readers),
+        "undelete_ms": deletion.undelete_ms,
+    });
     if form.with_new_records {
         preview.warnings.push("Records that arrive after this preview are deleted too. Running producers then fail, or create the topic again if auto.create.topics.enable is true.".to_owned());
     }
-    let ends: BTreeMap<i32, i64> = ranges.iter().map(|(index, (_, end))| (*index, *end)).collect();
-    let plan =
-        json!({ "topic_id": target.id.to_string(), "ends": ends, "with_new_records": form.with_new_records });
+    let plan = json!({ "topic_id": target.topic.id.to_string(), "ends": ends(&deletion.ranges), "with_new_records": form.with_new_records });
     Ok(preview.into_page(body, plan, user.ottla_command("topic delete").argument(name)))
 }
 
-/// Returns how long the controller keeps the deleted topic, or `None` if the user may not read the settings.
-async fn undelete_window_ms(target: &Target<'_>, missing: &mut Missing) -> Option<i64> {
-    let settings = target.settings(missing).await;
-    let local_ms = settings.number("file.delete.delay.ms")?;
-    if settings.text("remote.storage.enable") != Some("true") {
-        return Some(local_ms);
-    }
-    let remote_ms = target.broker_settings(missing).await.number("ottla.remote.storage.delete.delay.ms");
-    Some(local_ms.max(remote_ms.unwrap_or_default()))
+fn ends(ranges: &Ranges) -> BTreeMap<i32, i64> {
+    ranges.iter().map(|(index, range)| (*index, range.end)).collect()
 }
 
 pub(super) async fn apply(user: &User, name: &str, plan: Plan) -> Result<Page, Failure> {
     let target = Target::load(user, name).await?.unprotected()?.previewed_as(&plan.topic_id)?;
     if !plan.with_new_records {
-        let ends = target.offsets(LATEST, &mut Missing::default()).await;
-        if let Some(reason) = change_since(&plan.ends, &ends) {
+        let ranges =
+            logs::ranges(&user.cluster, std::slice::from_ref(&target.topic)).await.pop().unwrap_or_default();
+        if let Some(reason) = change_since(&plan.ends, &ends(&ranges)) {
             return Err(outdated(reason));
         }
     }
-    let failure = |error| Permission::Topic(Operation::Delete, name).failure("delete the topic", error);
-    for (_, deleted) in topic_by_id::delete(&user.controllers, &[(name, target.id)]).await.map_err(failure)? {
+    let failure = |error| failure(Permission::Topic(Operation::Delete, name), "delete the topic", error);
+    for (_, deleted) in
+        delete_topics::apply(&user.controllers, &[(name, target.topic.id)]).await.map_err(failure)?
+    {
         deleted.map_err(failure)?;
     }
     // The topic is deleted whether or not this lookup succeeds.
     let kept =
         timeout(BROKER_TIMEOUT, deleted_topics::list(&user.controllers)).await.ok().and_then(Result::ok);
-    let kept = kept.flatten().unwrap_or_default().into_iter().find(|topic| topic.topic_id == target.id);
+    let kept = kept.flatten().unwrap_or_default().into_iter().find(|topic| topic.topic_id == target.topic.id);
     let until = kept.map(|topic| user.now().saturating_add(topic.left_ms));
-    let body = json!({ "topic": name, "id": target.id.to_string(), "undelete_until": until });
+    let body = json!({ "topic": name, "id": target.topic.id.to_string(), "undelete_until": until });
     Ok(applied(body, Missing::default()))
 }
 

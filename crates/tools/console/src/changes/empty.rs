@@ -3,14 +3,12 @@
 use std::collections::BTreeMap;
 
 use client::admin::topic_by_id;
-use client::text::plural;
-use security::acl::Operation;
+use plans::{Operation, Permission, logs, trim};
 use serde::Deserialize;
 use serde_json::json;
 
-use super::permission::Permission;
-use super::preview::{Preview, applied};
-use super::target::{Target, has_policy, records};
+use super::preview::{Preview, applied, failure, groups};
+use super::target::Target;
 use crate::answer::{Failure, Page};
 use crate::missing::Missing;
 use crate::user::User;
@@ -25,21 +23,15 @@ pub(super) struct Plan {
 
 pub(super) async fn preview(user: &User, name: &str) -> Result<Page, Failure> {
     let target = Target::load(user, name).await?.unprotected()?;
-    let mut preview = Preview::destructive(name);
-    preview.block(Permission::Topic(Operation::Delete, name).obstacle(user).await);
-    let ranges = target.ranges(&mut preview.missing).await;
-    let contents = target.contents(&ranges, &mut preview.missing).await;
-    let settings = target.settings(&mut preview.missing).await;
-    let policy = settings.text("cleanup.policy");
-    preview.block((has_policy(policy, "compact") && !has_policy(policy, "delete")).then(|| {
-        "The topic is only compacted, so its records cannot be deleted. Set cleanup.policy=compact,delete first.".to_owned()
-    }));
-    let offline = target.partitions.len().saturating_sub(ranges.len());
-    preview.block((offline > 0).then(|| format!("{} cannot be reached now.", plural(offline, "partition"))));
-    preview.block((records(&ranges) == 0).then(|| "The topic is already empty.".to_owned()));
-    let filled = ranges.iter().filter(|(_, (start, end))| start < end);
-    let before: BTreeMap<i32, i64> = filled.map(|(index, (_, end))| (*index, *end)).collect();
-    let plan = json!({ "topic_id": target.id.to_string(), "before": before });
+    let ends = target.topic.partitions.iter().map(|partition| (partition.index, i64::MAX)).collect();
+    let trim = trim::plan(&user.cluster, &target.topic, &ends).await;
+    let records = logs::count(&trim.deleted);
+    let mut preview = Preview::of(trim.plan, name);
+    preview.block((records == 0).then(|| "The topic is already empty.".to_owned()));
+    let contents = json!({ "topic": name, "partitions": ends.len(), "records": records, "bytes": trim.bytes, "groups": groups(&trim.readers) });
+    let filled = trim.deleted.iter().filter(|(_, range)| !range.is_empty());
+    let before: BTreeMap<i32, i64> = filled.map(|(index, range)| (*index, range.end)).collect();
+    let plan = json!({ "topic_id": target.topic.id.to_string(), "before": before });
     Ok(preview.into_page(
         contents,
         plan,
@@ -50,17 +42,18 @@ pub(super) async fn preview(user: &User, name: &str) -> Result<Page, Failure> {
 pub(super) async fn apply(user: &User, name: &str, plan: Plan) -> Result<Page, Failure> {
     let target = Target::load(user, name).await?.unprotected()?.previewed_as(&plan.topic_id)?;
     let offset = |(index, offset): (i32, u64)| match i64::try_from(offset) {
-        Ok(offset) if target.partitions.contains_key(&index) => Ok((index, offset)),
+        Ok(offset) if target.topic.partition(index).is_some() => Ok((index, offset)),
         _ => Err(Failure::bad(format!("before: {name} has no offset {offset} in partition {index}"))),
     };
     let before = plan.before.into_iter().map(offset).collect::<Result<Vec<_>, _>>()?;
     // The topic stays pinned in the client, which the user's other pages must not inherit.
-    let results = topic_by_id::delete_records(&user.dedicated_client(), (name, target.id), &before).await;
+    let results =
+        topic_by_id::delete_records(&user.dedicated_client(), (name, target.topic.id), &before).await;
     let has_succeeded = results.iter().any(Result::is_ok);
     let mut failures = Missing::default();
     for ((index, _), result) in before.iter().zip(results) {
         let Err(error) = result else { continue };
-        let failure = Permission::Topic(Operation::Delete, name).failure("delete the records", error);
+        let failure = failure(Permission::Topic(Operation::Delete, name), "delete the records", error);
         if !has_succeeded {
             return Err(failure);
         }

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 
 use client::Topics;
 use client::admin::balancing::limit;
-use client::admin::partitions;
 use model::BrokerId;
 use protocol::balancing::{BalancingResponse, state};
 use serde::{Deserialize, Serialize};
@@ -53,19 +52,15 @@ pub(crate) async fn page(user: &User) -> Result<Page, Failure> {
 
 /// Returns the moves in progress by topic, sorted by partition.
 pub(super) async fn in_progress(user: &User) -> Result<BTreeMap<String, Vec<Move>>, Failure> {
-    let mut topics = BTreeMap::new();
-    for topic in from_controller(partitions::reassignments(&user.controllers)).await? {
-        let mut moves = Vec::new();
-        for found in &topic.partitions {
-            let without =
-                |ids: &[i32]| found.replicas.iter().copied().filter(|id| !ids.contains(id)).collect();
-            let (from, to) = (without(&found.adding_replicas), without(&found.removing_replicas));
-            moves.push(Move { partition: found.partition_index, from, to });
-        }
-        moves.sort_by_key(|one| one.partition);
-        topics.insert(topic.name.to_string(), moves);
+    Ok(by_topic(from_controller(plans::moves::in_progress(&user.controllers)).await?))
+}
+
+pub(super) fn by_topic(moves: plans::moves::Moves) -> BTreeMap<String, Vec<Move>> {
+    let mut topics: BTreeMap<String, Vec<Move>> = BTreeMap::new();
+    for ((topic, partition), one) in moves {
+        topics.entry(topic).or_default().push(Move { partition, from: one.from, to: one.to });
     }
-    Ok(topics)
+    topics
 }
 
 /// Returns a row for each move, with the bytes that its new replicas need and have. The moves that `report` lists also get their

@@ -3,27 +3,22 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use axum::http::StatusCode;
-use client::Topics;
 use client::admin::balancing::{Throttle, limit};
 use client::admin::partitions::{self, ReassignOptions};
-use client::text::{plural, size};
+use client::text::plural;
 use model::BrokerId;
-use security::acl::Operation;
+use plans::moves::{Assignment, PERMISSION};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::moves::{Move, in_progress};
-use super::permission::Permission;
-use super::preview::{Preview, applied, outdated};
+use super::preview::{Preview, applied, failure, outdated};
 use super::target::{Target, join, partitions_operand};
 use crate::answer::{Failure, Page};
 use crate::command::all_of;
 use crate::controller::balancing_report;
 use crate::missing::Missing;
-use crate::pages::log_dirs::LogDir;
 use crate::user::User;
-
-pub(super) const PERMISSION: Permission<'static> = Permission::Cluster(Operation::Alter);
 
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -45,46 +40,37 @@ pub(super) struct Plan {
 
 pub(super) async fn preview(user: &User, name: &str, form: Form) -> Result<Page, Failure> {
     let target = Target::load(user, name).await?;
-    let current =
-        target.partitions.iter().map(|(index, partition)| (*index, &partition.replicas[..])).collect();
-    let moves = spread(&current, &form, &target.topology.brokers)?;
+    let indexes = target.topic.partitions.iter().map(|partition| partition.index);
+    let current = indexes.filter_map(|index| Some((index, target.replicas(index)?))).collect();
+    let moves = spread(&current, &form, &target.brokers)?;
     check_protection(&target, &moves)?;
-    let mut preview = Preview::default();
-    preview.block(PERMISSION.obstacle(user).await);
-    match already_moving(&target, &moves).await {
-        Ok(index) => {
-            preview.block(index.map(|index| {
-                format!("Partition {index} is already moving. Wait for it, or cancel that move.")
-            }));
-        }
-        Err(error) => preview.missing.add("the moves in progress", error),
-    }
+    let assignment =
+        |one: &Move| Assignment { topic: name.to_owned(), index: one.partition, replicas: one.to.clone() };
+    let assignments: Vec<Assignment> = moves.iter().map(assignment).collect();
+    let planned = plans::moves::plan(&user.controllers, &assignments).await?;
+    let mut preview = Preview::of(planned.plan, name);
+    let replaced = planned.replaced.first();
+    preview.block(
+        replaced.map(|(_, index)| {
+            format!("Partition {index} is already moving. Wait for it, or cancel that move.")
+        }),
+    );
     preview.block(moves.is_empty().then(|| "The partitions are already on these brokers.".to_owned()));
-    let dirs = target.log_dirs(&mut preview.missing).await;
-    let sizes = Target::partition_sizes(&dirs);
-    let min_isr = target.settings(&mut preview.missing).await.number("min.insync.replicas");
-    let brokers = user.cluster.metadata(Topics::None).await?.brokers;
-    let racks = brokers.iter().filter_map(|broker| Some((broker.id.0, broker.rack.as_deref()?))).collect();
-    preview.warnings.extend(redundancy_warnings(&moves, &racks, min_isr));
-    preview.warnings.extend(space_warnings(&moves, &sizes, &dirs));
-    preview.confirm = moves.iter().any(|one| one.to.len() < one.from.len()).then(|| name.to_owned());
-    let to_copy = |one: &Move| Some(sizes.get(&one.partition)? * one.adding().count() as i64);
-    let row = |one: &Move| json!({ "partition": one.partition, "from": one.from, "to": one.to, "bytes": to_copy(one) });
+    let row = |(one, bytes): (&Move, &Option<u64>)| json!({ "partition": one.partition, "from": one.from, "to": one.to, "bytes": bytes });
     let report = balancing_report(user).await.map_err(|error| preview.missing.add("the throttle", error));
     let body = json!({
         "topic": name,
         "throttle": report.ok().flatten().and_then(|report| limit(report.throttle_bytes_per_second)),
-        "moves": moves.iter().map(row).collect::<Value>(),
-        "bytes": moves.iter().map(to_copy).sum::<Option<i64>>(),
+        "moves": moves.iter().zip(&planned.bytes).map(row).collect::<Value>(),
+        "bytes": planned.bytes.iter().copied().sum::<Option<u64>>(),
     });
-    let plan = json!({ "topic_id": target.id.to_string(), "moves": moves });
+    let plan = json!({ "topic_id": target.topic.id.to_string(), "moves": moves });
     Ok(preview.into_page(body, plan, command(user, name, &moves)))
 }
 
 pub(super) async fn apply(user: &User, name: &str, plan: Plan) -> Result<Page, Failure> {
     let target = Target::load(user, name).await?.previewed_as(&plan.topic_id)?;
-    let is_stale =
-        |one: &&Move| target.partitions.get(&one.partition).is_none_or(|known| known.replicas != one.from);
+    let is_stale = |one: &&Move| target.replicas(one.partition).as_ref() != Some(&one.from);
     if let Some(stale) = plan.moves.iter().find(is_stale) {
         return Err(outdated(format_args!(
             "the replicas of partition {} have changed since the preview",
@@ -92,11 +78,11 @@ pub(super) async fn apply(user: &User, name: &str, plan: Plan) -> Result<Page, F
         )));
     }
     check_protection(&target, &plan.moves)?;
-    if let Some(index) = already_moving(&target, &plan.moves).await? {
+    if let Some(index) = already_moving(user, name, &plan.moves).await? {
         return Err(outdated(format_args!("partition {index} is already moving")));
     }
     let mut destinations = plan.moves.iter().flat_map(|one| &one.to);
-    if let Some(id) = destinations.find(|id| !target.topology.brokers.contains(&BrokerId(**id))) {
+    if let Some(id) = destinations.find(|id| !target.brokers.contains(&BrokerId(**id))) {
         return Err(outdated(format_args!("broker {id} is not running")));
     }
     let wanted = plan.moves.into_iter().map(|one| (name.to_owned(), one.partition, Some(one.to))).collect();
@@ -117,37 +103,37 @@ pub(super) async fn submit(
         Throttle::ClusterDefault,
     )
     .await;
-    let answers = answers.map_err(|error| PERMISSION.failure(action, error))?;
+    let answers = answers.map_err(|error| failure(PERMISSION, action, error))?;
     let has_succeeded = answers.iter().any(|(_, answer)| answer.is_ok());
     let mut failures = Missing::default();
     for ((topic, index), answer) in answers {
         match answer {
             Ok(()) => {}
             Err(error) if has_succeeded => failures.add(format!("{topic}-{index}"), Failure::from(error)),
-            Err(error) => return Err(PERMISSION.failure(action, error)),
+            Err(error) => return Err(failure(PERMISSION, action, error)),
         }
     }
     Ok(applied(json!({ "topic": name }), failures))
 }
 
 /// An internal topic may move, as it must before a broker is removed, but may not lose replicas.
-fn check_protection(target: &Target<'_>, moves: &[Move]) -> Result<(), Failure> {
+fn check_protection(target: &Target, moves: &[Move]) -> Result<(), Failure> {
     if target.is_protected && moves.iter().any(|one| one.to.len() < one.from.len()) {
         let message =
-            format!("{} is an internal topic, whose replicas the console does not reduce", target.name);
+            format!("{} is an internal topic, whose replicas the console does not reduce", target.topic.name);
         return Err(Failure::new(StatusCode::FORBIDDEN, message));
     }
     Ok(())
 }
 
-async fn already_moving(target: &Target<'_>, moves: &[Move]) -> Result<Option<i32>, Failure> {
-    let moving = in_progress(target.user).await?.remove(target.name).unwrap_or_default();
+async fn already_moving(user: &User, name: &str, moves: &[Move]) -> Result<Option<i32>, Failure> {
+    let moving = in_progress(user).await?.remove(name).unwrap_or_default();
     let moving: BTreeSet<i32> = moving.iter().map(|one| one.partition).collect();
     Ok(moves.iter().map(|one| one.partition).find(|index| moving.contains(index)))
 }
 
 /// Assigns the selected partitions to the form's brokers. Each partition starts one broker further on, which spreads the leaders.
-fn spread(current: &BTreeMap<i32, &[i32]>, form: &Form, alive: &[BrokerId]) -> Result<Vec<Move>, Failure> {
+fn spread(current: &BTreeMap<i32, Vec<i32>>, form: &Form, alive: &[BrokerId]) -> Result<Vec<Move>, Failure> {
     let mut distinct = BTreeSet::new();
     if let Some(id) =
         form.brokers.iter().find(|id| !distinct.insert(**id) || !alive.contains(&BrokerId(**id)))
@@ -178,47 +164,10 @@ fn spread(current: &BTreeMap<i32, &[i32]>, form: &Form, alive: &[BrokerId]) -> R
         })?;
         let to: Vec<i32> = form.brokers.iter().copied().cycle().skip(turn % count).take(replicas).collect();
         if to != *from {
-            moves.push(Move { partition, from: from.to_vec(), to });
+            moves.push(Move { partition, from: from.clone(), to });
         }
     }
     Ok(moves)
-}
-
-fn redundancy_warnings(moves: &[Move], racks: &BTreeMap<i32, &str>, min_isr: Option<i64>) -> Vec<String> {
-    let rack_count = |ids: &[i32]| ids.iter().filter_map(|id| racks.get(id)).collect::<BTreeSet<_>>().len();
-    let mut warnings = Vec::new();
-    let mut warn = |applies: &dyn Fn(&Move) -> bool, consequence: &str| {
-        let count = moves.iter().filter(|one| applies(one)).count();
-        warnings.extend((count > 0).then(|| format!("{} will {consequence}.", plural(count, "partition"))));
-    };
-    warn(&|one| one.to.len() < one.from.len(), "have fewer replicas than now");
-    warn(&|one| rack_count(&one.to) < rack_count(&one.from), "be in fewer racks than now");
-    if let Some(min_isr) = min_isr.and_then(|min_isr| usize::try_from(min_isr).ok()) {
-        warn(
-            &|one| one.to.len() < min_isr,
-            &format!("have fewer replicas than min.insync.replicas={min_isr}"),
-        );
-    }
-    warnings
-}
-
-fn space_warnings(moves: &[Move], sizes: &BTreeMap<i32, i64>, dirs: &[LogDir]) -> Vec<String> {
-    let mut incoming: BTreeMap<i32, i64> = BTreeMap::new();
-    for one in moves {
-        one.adding().for_each(|id| {
-            *incoming.entry(id).or_default() += sizes.get(&one.partition).copied().unwrap_or(0);
-        });
-    }
-    let warning = |(id, bytes): (i32, i64)| {
-        let free = dirs
-            .iter()
-            .filter(|dir| dir.broker.0 == id)
-            .filter_map(|dir| dir.usable)
-            .reduce(i64::saturating_add)?;
-        let (needed, left) = (size(bytes.unsigned_abs()), size(free.unsigned_abs()));
-        (bytes > free).then(|| format!("Broker {id} will receive {needed}, and has only {left} free."))
-    };
-    incoming.into_iter().filter_map(warning).collect()
 }
 
 /// Builds one command for each list of new replicas.
@@ -239,7 +188,7 @@ mod tests {
     use super::*;
 
     fn spread_of(form: Value) -> Result<Vec<(i32, Vec<i32>)>, String> {
-        let current = BTreeMap::from([(0, &[1, 2][..]), (1, &[1, 2]), (2, &[1, 2]), (3, &[2, 1])]);
+        let current = BTreeMap::from([(0, vec![1, 2]), (1, vec![1, 2]), (2, vec![1, 2]), (3, vec![2, 1])]);
         let moves = spread(&current, &serde_json::from_value(form).unwrap(), &[1, 2, 3].map(BrokerId));
         Ok(moves
             .map_err(|failure| failure.to_string())?
@@ -267,18 +216,5 @@ mod tests {
             let error = spread_of(form).unwrap_err();
             assert!(error.contains(message), "{error}");
         }
-    }
-
-    #[test]
-    fn lost_redundancy_and_full_disks_are_warned_of() {
-        let moves = [Move { partition: 0, from: vec![1, 2], to: vec![3] }];
-        let racks = BTreeMap::from([(1, "a"), (2, "b"), (3, "a")]);
-        assert_eq!(redundancy_warnings(&moves, &racks, Some(2)).len(), 3);
-        let same = [Move { partition: 0, from: vec![1, 2], to: vec![3, 2] }];
-        assert_eq!(redundancy_warnings(&same, &racks, Some(2)), [""; 0]);
-        let dirs = [LogDir { broker: BrokerId(3), usable: Some(100), ..LogDir::default() }];
-        let warnings = |bytes| space_warnings(&moves, &BTreeMap::from([(0, bytes)]), &dirs);
-        assert_eq!(warnings(101), ["Broker 3 will receive 101 B, and has only 100 B free."]);
-        assert!(warnings(100).is_empty());
     }
 }

@@ -1,13 +1,12 @@
 //! Lists and undeletes deleted topics. They are named by id, because one name can have been deleted several times.
 
 use axum::http::StatusCode;
+use client::ClientError;
 use client::admin::deleted_topics;
 use client::admin::undelete::{Restoration, restore};
-use model::ErrorCode;
 use protocol::deleted_topics::DeletedTopic;
 use serde_json::{Value, json};
 
-use super::permission::Permission;
 use super::preview::{Preview, applied};
 use crate::answer::{Failure, Page};
 use crate::controller::from_controller;
@@ -27,21 +26,15 @@ pub(crate) async fn page(user: &User) -> Result<Page, Failure> {
 
 pub(super) async fn preview(user: &User, id: &str) -> Result<Page, Failure> {
     let topic = find(user, id).await?;
-    let mut preview = Preview::default();
-    match deleted_topics::bring_back(&user.controllers, &topic, true).await {
-        Err(error) if error.code() == Some(ErrorCode::TopicAlreadyExists) => {
-            preview.block(Some(format!("Another topic is named {} now. Delete it first.", topic.name)));
-        }
-        validated => validated.map_err(|error| Permission::Undelete(&topic.name).failure(ACTION, error))?,
-    }
+    let plan = plans::undelete::plan(&user.controllers, &topic).await.map_err(refusal)?;
+    let preview = Preview::of(plan, &topic.name);
     let command = user.ottla_command("topic undelete").argument(id);
     Ok(preview.into_page(to_json(&topic, user.now()), json!({}), command))
 }
 
 pub(super) async fn apply(user: &User, id: &str) -> Result<Page, Failure> {
     let topic = find(user, id).await?;
-    let restored = restore(&user.controllers, &topic).await;
-    let restored = restored.map_err(|error| Permission::Undelete(&topic.name).failure(ACTION, error))?;
+    let restored = restore(&user.controllers, &topic).await.map_err(refusal)?;
     let Restoration::Restored { leaderless } = restored else {
         let message = format!(
             "failed to {ACTION}: no running broker has its files; start the brokers that had them, and try again"
@@ -53,6 +46,10 @@ pub(super) async fn apply(user: &User, id: &str) -> Result<Page, Failure> {
         failures.add(format!("{}-{index}", topic.name), "no running broker has its files");
     }
     Ok(applied(json!({ "topic": &*topic.name }), failures))
+}
+
+fn refusal(error: ClientError) -> Failure {
+    Failure::about(&format!("failed to {ACTION}"), error)
 }
 
 async fn list(user: &User) -> Result<Vec<DeletedTopic>, Failure> {

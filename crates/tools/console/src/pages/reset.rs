@@ -1,23 +1,16 @@
 //! Resets a group's offsets. A preview lists the changes. Exactly that list is then applied, and only if the
 //! group's offsets have not moved meanwhile.
 
-use std::collections::{BTreeSet, HashMap};
-
 use axum::http::StatusCode;
-use model::ErrorCode;
-use protocol::messages::offset_commit::{
-    OffsetCommitRequest, OffsetCommitRequestPartition, OffsetCommitRequestTopic,
-};
+use client::admin::{Wait, groups};
+use plans::reset::{self, Request};
+use plans::{Plan, Refusal};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
-use super::groups::find as find_group;
-use crate::answer::{Failure, Page, describe_error};
-use crate::ask::each;
-use crate::command::{Command, all_of};
-use crate::lag::{Group, SHARE};
+use crate::answer::{Failure, Page};
+use crate::ask::BROKER_TIMEOUT;
 use crate::missing::Missing;
-use crate::offsets::{EARLIEST, LATEST, PartitionKey, find};
 use crate::topology::Topology;
 use crate::user::User;
 
@@ -59,163 +52,87 @@ pub(crate) struct Step {
 
 /// Computes the changes without applying them.
 pub(crate) async fn preview(user: &User, id: &str, form: &ResetForm) -> Result<Page, Failure> {
-    let mut missing = Missing::default();
-    let (group, topology) = find_group(user, id, &mut missing).await?;
-    let partition_keys = partition_keys(&group, &topology, form)?;
-    let starts = find(user, &topology, partition_keys.clone(), EARLIEST, &mut missing).await;
-    let ends = find(user, &topology, partition_keys.clone(), LATEST, &mut missing).await;
-    let timed = match form.to {
-        To::Time(time) => find(user, &topology, partition_keys.clone(), time.max(0), &mut missing).await,
-        _ => HashMap::new(),
+    let partitions = selected(user, form).await?;
+    let to = match form.to {
+        To::Earliest => reset::To::Start,
+        To::Latest => reset::To::BeforeEnd(0),
+        To::Offset(offset) => reset::To::Offset(offset),
+        To::Time(time) => reset::To::Time(time),
+        To::Shift(by) => reset::To::Shift(by),
     };
-    let steps: Vec<Step> = partition_keys
-        .iter()
-        .filter_map(|partition_key| step(&group, partition_key, form.to, [&starts, &ends, &timed]))
-        .collect();
-    let obstacle = obstacle(&group);
-    let body = json!({ "group": id, "steps": steps, "obstacle": obstacle });
-    Ok(Page::new(body, command(user, id, form, &steps), missing))
+    let request =
+        Request { group: id, partitions: &partitions, to, is_new: true, wait: Wait::AtMost(BROKER_TIMEOUT) };
+    let planned = Box::pin(reset::plan(&user.cluster, request)).await?;
+    if planned.creates_group {
+        return Err(no_such_group(id));
+    }
+    let mut missing = Missing::default();
+    for ((topic, index), error) in planned.unavailable {
+        missing.add(format!("{topic}-{index}"), Failure::from(error));
+    }
+    let step = |reset::Step { topic, partition, from, to, lag }| Step { topic, partition, from, to, lag };
+    let steps: Vec<Step> = planned.steps.into_iter().map(step).collect();
+    let body = json!({ "group": id, "steps": steps, "obstacle": planned.plan.refusal.as_ref().map(Refusal::sentence) });
+    Ok(Page::new(body, command(user, id, form), missing))
 }
 
 /// Applies the previewed changes.
 pub(crate) async fn apply(user: &User, id: &str, steps: Vec<Step>) -> Result<Page, Failure> {
-    let mut missing = Missing::default();
-    let (group, topology) = find_group(user, id, &mut missing).await?;
-    if let Some(obstacle) = obstacle(&group) {
-        return Err(Failure::new(StatusCode::CONFLICT, obstacle));
+    let mut plan = Plan::default();
+    if !Box::pin(reset::check_group(&user.cluster, id, &mut plan)).await? {
+        return Err(no_such_group(id));
     }
-    if let Some(moved) = steps.iter().find(|step| committed(&group, &step.topic, step.partition) != step.from)
-    {
+    if let Some(refusal) = plan.refusal {
+        return Err(Failure::new(StatusCode::CONFLICT, refusal.sentence()));
+    }
+    let committed = groups::offsets(&user.cluster, id).await?;
+    let has_moved = |step: &&Step| {
+        groups::find_offset(&committed, &step.topic, step.partition).map(|it| it.offset) != step.from
+    };
+    if let Some(moved) = steps.iter().find(has_moved) {
         let message = format!(
             "the group's offset in {}-{} has changed since the preview: preview the reset again",
             moved.topic, moved.partition
         );
         return Err(Failure::new(StatusCode::CONFLICT, message));
     }
-    let topics = steps.iter().map(|step| OffsetCommitRequestTopic {
-        name: (&*step.topic).into(),
-        topic_id: topology.id(&step.topic),
-        partitions: vec![OffsetCommitRequestPartition {
-            partition_index: step.partition,
-            committed_offset: step.to,
-            ..OffsetCommitRequestPartition::default()
-        }],
-        ..OffsetCommitRequestTopic::default()
-    });
-    let request = OffsetCommitRequest {
-        group_id: id.into(),
-        // Commit as a non-member.
-        generation_id_or_member_epoch: -1,
-        topics: topics.collect(),
-        ..OffsetCommitRequest::default()
-    };
-    // From here on, report only failures of this commit, and not of unrelated brokers.
-    missing = Missing::default();
-    let answered = each(user, vec![(group.coordinator, request)], &mut missing).await.pop();
-    let Some((_, response)) = answered else {
-        let message = "the group's coordinator did not respond: check whether the offsets have changed";
-        return Err(Failure::new(StatusCode::GATEWAY_TIMEOUT, message));
-    };
-    for topic in &response.topics {
-        let name = topology.name(&topic.name, topic.topic_id).unwrap_or_default();
-        for partition in &topic.partitions {
-            let code = ErrorCode::from_code(partition.error_code);
-            if code.is_error() {
-                missing.add(format!("{name}-{}", partition.partition_index), describe_error(code));
-            }
+    let wanted = |Step { topic, partition, from, to, lag }| reset::Step { topic, partition, from, to, lag };
+    let wanted: Vec<reset::Step> = steps.iter().cloned().map(wanted).collect();
+    let mut failures = Missing::default();
+    for (result, step) in reset::apply(&user.cluster, id, &wanted).await?.into_iter().zip(&steps) {
+        if let Err(error) = result {
+            failures.add(format!("{}-{}", step.topic, step.partition), Failure::from(error));
         }
     }
-    Ok(Page::new(json!({ "group": id, "done": missing.is_empty(), "steps": steps }), "", missing))
+    Ok(Page::new(json!({ "group": id, "done": failures.is_empty(), "steps": steps }), "", failures))
 }
 
-/// Returns the reason why a reset is impossible, if there is one.
-fn obstacle(group: &Group) -> Option<String> {
-    if group.kind == SHARE {
-        return Some("This is a share group: move it with ottla share seek.".to_owned());
-    }
-    let is_free = matches!(&*group.state.to_lowercase(), "empty" | "dead");
-    (!is_free).then(|| {
-        format!(
-            "The group is in use ({}): stop its members first, or they will overwrite the offsets.",
-            group.state
-        )
-    })
+fn no_such_group(id: &str) -> Failure {
+    Failure::new(StatusCode::NOT_FOUND, format!("group {id:?}: there is no such group"))
 }
 
-fn committed(group: &Group, topic: &str, partition: i32) -> Option<i64> {
-    let found =
-        group.positions.binary_search_by(|known| (&*known.topic, known.partition).cmp(&(topic, partition)));
-    Some(group.positions.get(found.ok()?)?.committed)
-}
-
-fn partition_keys(
-    group: &Group,
-    topology: &Topology,
-    form: &ResetForm,
-) -> Result<BTreeSet<PartitionKey>, Failure> {
-    let Some(topic) = &form.topic else {
-        let read = group.positions.iter().filter(|position| topology.topics.contains_key(&position.topic));
-        return Ok(read.map(|position| (position.topic.clone(), position.partition)).collect());
-    };
-    let known = topology
-        .topics
-        .get(topic)
-        .ok_or_else(|| Failure::new(StatusCode::NOT_FOUND, format!("there is no topic {topic:?}")))?;
-    let requested = known
-        .partitions
-        .keys()
-        .filter(|partition| form.partition.is_none_or(|requested| requested == **partition));
-    let partition_keys: BTreeSet<PartitionKey> =
-        requested.map(|partition| (topic.clone(), *partition)).collect();
-    if partition_keys.is_empty() {
+/// Returns the partitions that the form names, or none if it names no topic.
+async fn selected(user: &User, form: &ResetForm) -> Result<Vec<(String, i32)>, Failure> {
+    let Some(topic) = &form.topic else { return Ok(Vec::new()) };
+    let known = Topology::of(user, topic).await?.topics.remove(topic).unwrap_or_default().partitions;
+    let requested = known.keys().filter(|index| form.partition.is_none_or(|requested| requested == **index));
+    let partitions: Vec<_> = requested.map(|index| (topic.clone(), *index)).collect();
+    if partitions.is_empty() {
         return Err(Failure::bad(format!(
             "{topic} has only partitions 0 to {}",
-            known.partitions.len().saturating_sub(1)
+            known.len().saturating_sub(1)
         )));
     }
-    Ok(partition_keys)
+    Ok(partitions)
 }
 
-/// Computes one partition's change, clamped to the log's range. Returns `None` if the partition's offsets are
-/// unavailable.
-fn step(
-    group: &Group,
-    partition_key: &PartitionKey,
-    to: To,
-    [starts, ends, timed]: [&HashMap<PartitionKey, i64>; 3],
-) -> Option<Step> {
-    let (start, end) = (*starts.get(partition_key)?, *ends.get(partition_key)?);
-    let from = committed(group, &partition_key.0, partition_key.1);
-    let wanted = match to {
-        To::Earliest => start,
-        To::Latest => end,
-        To::Offset(offset) => offset,
-        To::Shift(by) => from.unwrap_or(start).saturating_add(by),
-        // Use the end offset if no record is that recent.
-        To::Time(_) => timed.get(partition_key).copied().filter(|offset| *offset >= 0).unwrap_or(end),
-    };
-    let to = wanted.clamp(start, end.max(start));
-    Some(Step { topic: partition_key.0.clone(), partition: partition_key.1, from, to, lag: end - to })
-}
-
-fn command(user: &User, id: &str, form: &ResetForm, steps: &[Step]) -> String {
+fn command(user: &User, id: &str, form: &ResetForm) -> String {
     let seek = || user.ottla_command("group seek");
     let command = match form.to {
         To::Earliest => seek().with("--to start"),
         To::Latest => seek().with("--to end"),
         To::Shift(by) => seek().with(&format!("--by {by}")),
         To::Time(time) => seek().with(&format!("--to @{}", time.max(0))),
-        // The command refuses an offset beyond the end of a partition, so those partitions are named separately.
-        To::Offset(offset) if steps.iter().any(|step| step.to < offset) => {
-            let (short, long): (Vec<&Step>, Vec<&Step>) = steps.iter().partition(|step| step.to < offset);
-            let parts = [("end".to_owned(), short), (offset.to_string(), long)];
-            return all_of(parts.into_iter().filter(|(_, steps)| !steps.is_empty()).map(|(to, steps)| {
-                let add = |command: Command, step: &Step| {
-                    command.option("--topic", &format!("{}:{}", step.topic, step.partition))
-                };
-                steps.into_iter().fold(seek().option("--to", &to), add).argument(id)
-            }));
-        }
         To::Offset(offset) => seek().with(&format!("--to {}", offset.max(0))),
     };
     let command = match (&form.topic, form.partition) {
@@ -229,38 +146,6 @@ fn command(user: &User, id: &str, form: &ResetForm, steps: &[Step]) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::lag::Position;
-
-    fn stepped(to: To) -> (Option<i64>, i64, i64) {
-        let position = Position { topic: "t".into(), partition: 0, committed: 40, ..Position::default() };
-        let group = Group { positions: vec![position], ..Group::default() };
-        let partition_key: PartitionKey = ("t".into(), 0);
-        let at = |offset| HashMap::from([(partition_key.clone(), offset)]);
-        let step = step(
-            &group,
-            &partition_key,
-            to,
-            [&at(10), &at(50), &at(if matches!(to, To::Time(9)) { -1 } else { 33 })],
-        )
-        .unwrap();
-        (step.from, step.to, step.lag)
-    }
-
-    #[test]
-    fn a_reset_stays_within_the_log() {
-        for (to, offset, lag) in [
-            (To::Earliest, 10, 40),
-            (To::Latest, 50, 0),
-            (To::Offset(3), 10, 40),
-            (To::Offset(99), 50, 0),
-            (To::Shift(-5), 35, 15),
-            (To::Shift(i64::MAX), 50, 0),
-            (To::Time(5), 33, 17),
-            (To::Time(9), 50, 0),
-        ] {
-            assert_eq!(stepped(to), (Some(40), offset, lag), "{to:?}");
-        }
-    }
 
     #[test]
     fn reset_requests_are_read_from_json() {
@@ -274,12 +159,5 @@ mod tests {
         for form in [json!({}), json!({ "to": "offset" }), json!({ "to": "moon" })] {
             assert!(serde_json::from_value::<ResetForm>(form.clone()).is_err(), "{form}");
         }
-    }
-
-    #[test]
-    fn active_group_is_not_reset() {
-        let group = |state: &str| Group { state: state.to_owned(), ..Group::default() };
-        assert_eq!(obstacle(&group("Empty")), None);
-        assert!(obstacle(&group("Stable")).is_some());
     }
 }

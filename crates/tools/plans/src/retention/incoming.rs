@@ -1,6 +1,7 @@
 //! What retention does to records that are about to be written with their own timestamps.
 
-use super::{Retention, records, span};
+use super::Retention;
+use crate::words::{records, span};
 
 /// A summary, in constant memory, of the records that a command is about to write to one topic.
 #[derive(Clone, Copy, Debug)]
@@ -52,8 +53,9 @@ impl Incoming {
         let limit = span(self.retention.ms?);
         let Some((oldest, newest)) = self.kept else {
             return Some(format!(
-                "Topic {topic} keeps records for {limit} (retention.ms), so its next retention check can delete the {}, which are older.",
-                records(self.count)
+                "Topic {topic} keeps records for {limit} (retention.ms), so its next retention check can delete the {}, which {} older.",
+                records(self.count),
+                if self.count == 1 { "is" } else { "are" }
             ));
         };
         Some(format!(

@@ -31,7 +31,7 @@ export function review(change) {
   const offer = ({ label, open }) => el('button', { type: 'button', class: 'risky', onclick: () => { dialog.close(); open(); } }, label);
   const recover = (failure) => {
     // The user may have closed the dialog while the change was running.
-    if (!dialog.open && failure?.status !== 401) openDialog(dialog);
+    if (!dialog.open) openDialog(dialog);
     return el('div', { class: 'buttons' }, el('button', { type: 'button', onclick: load }, 'Preview again'), failure?.status === 409 && change.alternative && offer(change.alternative), close('Close'));
   };
   const describeResult = (result) => {
@@ -42,6 +42,7 @@ export function review(change) {
   };
   const describePreview = (preview) => (preview.obstacle ? notice('warning', text(preview.obstacle)) : [
     change.describe(preview),
+    preview.losses.map((loss) => notice('bad', text(loss))),
     preview.warnings.map((warning) => notice('warning', text(warning))),
     preview.missing.length > 0 && notice('warning', 'This preview is incomplete.', gapList(preview.missing)),
     terminal(preview.command),
@@ -82,9 +83,4 @@ export function affectedGroups(groups, effect) {
     { label: 'State', cell: (group) => (group.state === 'Empty' ? 'no members' : 'has members') },
     { label: 'Effect', cell: effect },
   ], groups);
-}
-
-/** @param {{ unread: number }} group */
-export function lostRecords({ unread }) {
-  return unread ? `loses ${plural(unread, 'unread record')}` : 'loses no unread records';
 }

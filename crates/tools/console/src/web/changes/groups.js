@@ -3,7 +3,7 @@
 import { review } from '/assets/changes/dialog.js';
 import { address, el, text } from '/assets/dom.js';
 import { count, duration, plural } from '/assets/format.js';
-import { notice, table } from '/assets/parts.js';
+import { table } from '/assets/parts.js';
 
 const PARTITION = [
   { label: 'Topic', cell: (row) => text(row.topic) },
@@ -15,12 +15,9 @@ const PARTITION = [
  * @param {() => void} done
  */
 export function deleteGroupButton(id, done) {
-  const describe = ({ offsets, lag, kind }) => [
-    el('p', null, 'This deletes the group and its ', el('strong', null, `offsets in ${plural(offsets.length, 'partition')}`), '. ',
-      lag > 0 && `It has ${plural(lag, 'unread record')}. `,
-      `Consumers that use its name again start where ${kind === 'share' ? 'share.auto.offset.reset' : 'their auto.offset.reset'} says, and skip or repeat records.`),
+  const describe = ({ offsets, lag }) => [
+    lag > 0 && el('p', null, `The group has ${plural(lag, 'unread record')}.`),
     offsets.length > 0 && table({}, 'offsets', [...PARTITION, { label: 'Offset', number: true, cell: (row) => count(row.offset) }], offsets),
-    notice('bad', 'This cannot be undone.'),
   ];
   const onclick = () => review({ title: `Delete group ${id}`, label: 'Delete the group', path: address('groups', id, 'delete'), describe, done });
   return el('button', { type: 'button', class: 'risky writes', onclick }, 'Delete group…');
@@ -55,8 +52,7 @@ export function redriveForm(id, keep, done) {
  */
 export function abortButton(id, done) {
   const describe = ({ partitions, age_ms, timeout_ms }) => [
-    el('p', null, 'This ', el('strong', null, `discards the transaction’s records in ${plural(partitions.length, 'partition')}`),
-      ' and fences its producer, which usually has to be restarted. Consumers with isolation.level=read_committed then continue with the other records.'),
+    el('p', null, 'Consumers with isolation.level=read_committed continue with the other records once it is aborted.'),
     table({}, 'partitions', [...PARTITION,
       { label: 'Open since offset', number: true, cell: (row) => count(row.first_offset) },
       { label: 'Records held back', number: true, cell: (row) => count(row.held_back) },

@@ -1,8 +1,8 @@
 // A topic's settings, with controls that edit and reset them.
 
-import { affectedGroups, lostRecords, review } from '/assets/changes/dialog.js';
+import { review } from '/assets/changes/dialog.js';
 import { address, el, text } from '/assets/dom.js';
-import { exactDuration, plural, size } from '/assets/format.js';
+import { exactDuration, size } from '/assets/format.js';
 import { configs, field, notice, table } from '/assets/parts.js';
 
 /**
@@ -46,21 +46,14 @@ export function editableConfigs(data, route) {
   ];
 }
 
-/** @param {{ changes: any[], expiring: { records?: number, bytes?: number | null, groups?: any[] } | null }} preview */
-function describe({ changes, expiring }) {
+/** @param {{ changes: any[] }} preview */
+function describe({ changes }) {
   return [
     table({}, 'changes', [
       { label: 'Key', cell: (change) => el('code', null, text(change.key)) },
       { label: 'Now', cell: (change) => shown(change.key, change.from, 'not set') },
       { label: 'Afterwards', cell: (change) => [el('strong', null, shown(change.key, change.to, 'the default')), change.is_reset && change.to !== null && el('div', { class: 'quiet' }, 'inherited')] },
     ], changes),
-    expiring?.records === 0 && el('p', null, 'No record is older than the new retention yet.'),
-    expiring?.records > 0 && [
-      notice('bad', 'Up to ', el('strong', null, plural(expiring.records, 'record')), ' will expire at once, and be deleted with their segments. That cannot be undone.'),
-      affectedGroups(expiring.groups, lostRecords),
-    ],
-    expiring?.bytes === 0 && el('p', null, 'No partition’s local log is larger than the new limit yet.'),
-    expiring?.bytes > 0 && notice('bad', 'The partitions exceed the new limit by ', el('strong', null, size(expiring.bytes)), '. Their oldest segments will be deleted. That cannot be undone.'),
   ];
 }
 

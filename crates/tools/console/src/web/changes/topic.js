@@ -1,9 +1,9 @@
 // A topic's Manage tab: add and move partitions, empty the topic, delete it.
 
-import { affectedGroups, lostRecords, review } from '/assets/changes/dialog.js';
+import { affectedGroups, review } from '/assets/changes/dialog.js';
 import { moveForm } from '/assets/changes/moves.js';
 import { address, el, text } from '/assets/dom.js';
-import { count, duration, plural, size, timeToSecond } from '/assets/format.js';
+import { count, plural } from '/assets/format.js';
 import { field, notice, table, topicTabs } from '/assets/parts.js';
 
 export const manage = {
@@ -60,25 +60,18 @@ function partitionsForm(topic, done) {
   return el('form', { class: 'row', onsubmit: submit }, field('New total', total), el('button', null, 'Preview…'));
 }
 
-/** @param {{ from: number, to: number, moved_percent: number, sample: any, groups: any[] }} preview */
-function describeGrowth({ from, to, moved_percent, sample, groups }) {
+/** @param {{ from: number, to: number, sample: any, groups: any[] }} preview */
+function describeGrowth({ from, to, sample, groups }) {
   const key = (example) => el('code', null, text(example.key.text ?? `0x${example.key.hex}`), example.key.bytes && '…');
   return [
-    el('p', null, `The topic grows from ${count(from)} to `, el('strong', null, plural(to, 'partition')), '. Existing records stay where they are.'),
-    el('p', null, 'About ', el('strong', null, `${moved_percent} % of all keys`), ' will be written to another partition, so their new records can be read before their old ones. ',
-      sample.keys ? `That applies to ${count(sample.moved)} of ${plural(sample.keys, 'key')} found in recent records.` : 'No key was found in recent records.'),
+    el('p', null, `The topic grows from ${count(from)} to `, el('strong', null, plural(to, 'partition')), '. Existing records stay where they are.', sample.keys === 0 && ' No key was found in them.'),
     sample.examples.length > 0 && table({}, 'keys', [
       { label: 'Example key', cell: key },
-      { label: 'Partition now', number: true, cell: (example) => example.from },
-      { label: 'Afterwards', number: true, cell: (example) => example.to },
+      { label: 'Found in partition', number: true, cell: (example) => example.from },
+      { label: 'Afterwards', number: true, cell: (example) => example.to ?? 'unknown' },
     ], sample.examples),
     affectedGroups(groups, (group) => (group.state === 'Empty' ? 'has no offsets for the new partitions' : 'rebalances')),
   ];
-}
-
-/** @param {{ records: number, bytes: number | null, partitions: number }} preview */
-function contents({ records, bytes, partitions }) {
-  return [records ? 'up to ' : '', el('strong', null, plural(records, 'record')), ` in ${plural(partitions, 'partition')}`, bytes !== null && `, ${size(bytes)} on the brokers’ disks`];
 }
 
 /**
@@ -90,11 +83,7 @@ function empty(name, done) {
     title: `Empty ${name}`,
     label: 'Delete the records',
     path: address('topics', name, 'empty'),
-    describe: (preview) => [
-      el('p', null, 'This deletes ', contents(preview), '. Records that arrive after this preview are kept.'),
-      affectedGroups(preview.groups, lostRecords),
-      notice('bad', 'This cannot be undone.'),
-    ],
+    describe: () => el('p', null, 'Records that arrive after this preview are kept.'),
     done: () => done('The records were deleted.'),
   });
 }
@@ -111,19 +100,7 @@ function remove(name, route, withNewRecords = false) {
     path: address('topics', name, 'delete'),
     form: { with_new_records: withNewRecords },
     alternative: withNewRecords ? undefined : { label: 'Delete with new records…', open: () => remove(name, route, true) },
-    describe: (preview) => [
-      el('p', null, 'This deletes the topic with ', contents(preview), '.', !withNewRecords && ' If more records arrive first, nothing is deleted.'),
-      affectedGroups(preview.groups, lostRecords),
-      undeleteWindow(preview.undelete_ms),
-    ],
+    describe: () => !withNewRecords && el('p', null, 'If more records arrive before you confirm, nothing is deleted.'),
     done: (result) => route.go(result.undelete_until === null ? '/topics' : '/deleted-topics'),
   });
-}
-
-/** @param {number | null} ms */
-function undeleteWindow(ms) {
-  if (ms === null) return notice('warning', 'You may not read the topic’s file.delete.delay.ms, so do not count on undeleting it.');
-  if (ms <= 0) return notice('bad', 'This cannot be undone, because file.delete.delay.ms is 0.');
-  const until = ms < 1e13 && `, until ${timeToSecond(Date.now() + ms)} if you delete it now`;
-  return el('p', null, 'You can ', el('strong', null, `undelete it for ${duration(ms)}`), until, ' (file.delete.delay.ms). A broker with a full disk removes its files at once.');
 }
