@@ -73,8 +73,8 @@ for nodes in 1 3; do
   # Unlike the generator, these use the newest versions of the requests.
   client topic create newest --partitions 6 --replicas $nodes
   client bench produce newest --time 3s --rate 2000 --size 1KiB
-  client bench produce newest --time 2s --rate 50000 --compression lz4
-  client bench produce newest --time 2s --rate 50000 --compression zstd
+  client bench produce newest --time 2s --rate 50000 --yes --compression lz4
+  client bench produce newest --time 2s --rate 50000 --yes --compression zstd
   client bench consume newest
   if [ $nodes = 1 ]; then
     train_compaction
@@ -90,6 +90,6 @@ printf '%s\n' listeners=SSL://localhost:0 "log.dirs=$work/data-tls" "ssl.keystor
 start serve --config "$work/server.properties"
 client topic create encrypted --partitions 6
 client bench produce encrypted --time 3s --rate 2000 --size 1KiB
-client bench produce encrypted --time 2s --rate 50000 --size 1KiB
+client bench produce encrypted --time 2s --rate 50000 --size 1KiB --yes
 client bench consume encrypted
 stop

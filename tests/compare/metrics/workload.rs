@@ -155,5 +155,6 @@ fn start_applications(cluster: &Cluster, coordinator: i32) -> Child {
         (heartbeat.member_epoch, heartbeat.topic_partitions) = (response.member_epoch, None);
         response.assignment.is_some_and(|it| !it.topic_partitions.is_empty())
     });
-    ottla(&["consume", "payments", "--follow", "--from", "start", "-g", "classic"]).spawn()
+    ottla(&["consume", "payments", "--follow", "--from", "start", "-g", "classic"])
+        .spawn_logging(tempfile::tempfile().unwrap())
 }

@@ -127,7 +127,7 @@ fn patterns_select_topics_and_follow_new_ones() {
         expect(value);
         client.delete_topic("orders-us");
     }
-    fixture.stdout_of(&["topic", "add-partitions", "orders-eu", "--to", "2"]);
+    fixture.stdout_of(&["topic", "add-partitions", "orders-eu", "--to", "2", "--yes"]);
     client.produce("orders-eu", 1, RawBatch::of(&["new partition"], now_ms()));
     expect("new partition");
     followers.into_iter().for_each(terminate);
@@ -211,6 +211,7 @@ fn share_group_acknowledges_only_what_was_printed() {
     let take = |args: &[&str]| fixture.tool(&TAKE).args(args).stdout();
     // If these acquired more than they print, the other records would reach the delivery limit.
     assert_eq!([take(&["-n", "1"]), take(&["-n", "1", "--ack", "reject"])], ["1\n", "2\n"]);
+    assert_eq!(take(&["--dry-run"]), "");
     assert_eq!(take(&["-n", "1", "--ack", "release"]), "3\n");
     assert_eq!(take(&["--filter", "value < 5", "--unmatched", "release"]), "3\n4\n");
     assert_eq!(take(&[]), "5\n6\n");
@@ -218,12 +219,7 @@ fn share_group_acknowledges_only_what_was_printed() {
     let state = fixture.stdout_of(&["consume", "__share_group_state", "--filter", "key.groupId == 'q'"]);
     assert!(state.contains(r#""type":"ShareSnapshot""#), "{state}");
 
-    for wrong in [
-        &["--filter", "value < 5"][..],
-        &["--follow", "--ack", "release"],
-        &["--dry-run"],
-        &["--from", "start"],
-    ] {
+    for wrong in [&["--filter", "value < 5"][..], &["--follow", "--ack", "release"], &["--from", "start"]] {
         fixture.fails(&[&TAKE, wrong].concat(), 2);
     }
 }

@@ -8,6 +8,43 @@ use tests::wait;
 use super::Fixture;
 
 #[test]
+fn a_limit_on_the_lag_fails_while_a_topic_of_the_group_is_hidden() {
+    let fixture = Fixture::new(&[
+        "listeners=SASL_PLAINTEXT://127.0.0.1:0",
+        "sasl.enabled.mechanisms=PLAIN",
+        "listener.name.sasl_plaintext.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule \
+         required user_admin=\"admin\" user_monitor=\"monitor\";",
+        "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+        "super.users=User:admin",
+    ]);
+    let run = |user: &str, line: &str| {
+        let login = "-X security.protocol=SASL_PLAINTEXT -X sasl.mechanism=PLAIN";
+        let line = format!("{line} {login} -X sasl.username={user} -X sasl.password={user}");
+        fixture.tool(&line.split(' ').collect::<Vec<_>>())
+    };
+    for line in [
+        "topic create seen hidden -n 1",
+        "produce seen --value 1",
+        "produce hidden --value 1",
+        "consume seen hidden --group billing",
+        "share seek jobs hidden --to start --yes",
+        "produce hidden --value 2",
+        "acl create --principal User:monitor --operation Read --resource group:* --resource topic:seen",
+    ] {
+        run("admin", line).succeeds();
+    }
+    for line in ["group lag billing --max-lag 0", "group lag --max-time 1h", "group lag jobs --max-lag 0"] {
+        let failed = run("monitor", line).fails();
+        assert!(failed.stderr.contains("omits topics that you may not describe"), "{failed}");
+    }
+    let shown = run("monitor", "group lag billing").run();
+    assert_eq!(shown.code, Some(0), "{shown}");
+    assert!(shown.stderr.contains("warning: the lag of group billing omits"), "{shown}");
+    run("monitor", "group lag billing --max-lag 0 --topic seen").succeeds();
+    run("admin", "group lag billing --max-lag 1").succeeds();
+}
+
+#[test]
 fn group_commits_only_the_records_it_printed() {
     let fixture = Fixture::new(&[]);
     fixture.fill("orders", "1", "a:1\nb:2\nc:3\nd:4\n");
@@ -56,7 +93,7 @@ fn group_is_reset_copied_and_deleted() {
 fn members_share_the_partitions_and_take_over_from_each_other() {
     let fixture = Fixture::new(&[]);
     fixture.stdout_of(&["topic", "create", "orders", "-n", "4"]);
-    let consume = ["consume", "orders", "--group", "billing", "--follow", "--from", "start"];
+    let consume = ["consume", "orders", "--group", "billing", "--follow", "--from", "start", "--yes"];
     let mut members = [fixture.tool(&consume).spawn(), fixture.tool(&consume).spawn()];
     let shares = || {
         let (group, _) = fixture.json(&["group", "describe", "billing"]);
@@ -71,7 +108,7 @@ fn members_share_the_partitions_and_take_over_from_each_other() {
     for partition in ["0", "1", "2", "3"] {
         fixture.stdout_of(&["produce", "orders", "--value", partition, "--partition", partition]);
     }
-    let lines = BufReader::new(members[1].stdout.take().unwrap()).lines();
+    let lines = BufReader::new(members[1].stdout.as_mut().unwrap()).lines();
     let mut read: Vec<String> = lines.take(4).map(Result::unwrap).collect();
     read.sort();
     assert_eq!(read, ["0", "1", "2", "3"]);

@@ -92,7 +92,7 @@ impl Side {
     fn member(&self, topic: &str, group: &str, offset: i64) -> Child {
         let member = self
             .tool(&format!("consume {topic} --group {group} --from start -f %v\\n --follow"))
-            .spawn_with_input();
+            .spawn_logging(tempfile::tempfile().unwrap());
         until("the member has committed", || self.group_offset(group) == Some(offset));
         member
     }

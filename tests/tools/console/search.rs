@@ -17,7 +17,7 @@ use super::http::Console;
 const FIRST_MS: i64 = 1_750_000_000_000;
 
 /// A response body without its chunked encoding. Reading fails if the server aborts the response.
-struct Chunked {
+pub(super) struct Chunked {
     stream: BufReader<TcpStream>,
     head: String,
     left: usize,
@@ -25,7 +25,7 @@ struct Chunked {
 }
 
 impl Chunked {
-    fn get(console: &Console, path: &str) -> Self {
+    pub(super) fn get(console: &Console, path: &str) -> Self {
         let mut stream = BufReader::new(console.send("GET", &format!("/api{path}"), &[], ""));
         let mut head = String::new();
         while stream.read_line(&mut head).unwrap() > 2 {}
@@ -36,10 +36,16 @@ impl Chunked {
         self.head.starts_with("HTTP/1.1 200")
     }
 
-    fn events(self) -> impl Iterator<Item = Value> {
+    pub(super) fn events(self) -> impl Iterator<Item = Value> {
         assert!(self.is_ok(), "{}", self.head);
         let event = |line: String| Some(serde_json::from_str(line.strip_prefix("data: ")?).unwrap());
-        BufReader::new(self).lines().map(Result::unwrap).filter_map(event)
+        // A stream that only stays alive ends after a minute, so that a test fails instead of waiting for ever.
+        let mut keep_alives = 0;
+        let lines = BufReader::new(self).lines().map(Result::unwrap).take_while(move |line| {
+            keep_alives += usize::from(line.starts_with(':'));
+            keep_alives < 6
+        });
+        lines.filter_map(event)
     }
 }
 
@@ -60,7 +66,7 @@ impl Read for Chunked {
     }
 }
 
-fn encoded(parameters: &[(&str, &str)]) -> String {
+pub(super) fn encoded(parameters: &[(&str, &str)]) -> String {
     let escape = |text: &str| text.bytes().map(|byte| format!("%{byte:02x}")).collect::<String>();
     parameters.iter().map(|(name, value)| format!("{name}={}", escape(value))).collect::<Vec<_>>().join("&")
 }
@@ -103,7 +109,7 @@ fn listed(events: &[Value]) -> Vec<i64> {
 
 pub(super) fn load(broker: &BrokerProcess, topic: &str, records: impl Iterator<Item = Value>) {
     let lines: Vec<String> = records.map(|record| record.to_string()).collect();
-    broker.ottla(&["produce", topic, "--json", "-z", "zstd"]).stdin(lines.join("\n")).succeeds();
+    broker.ottla(&["produce", topic, "--json", "-z", "zstd", "--yes"]).stdin(lines.join("\n")).succeeds();
 }
 
 /// Creates `orders`, whose record `n` is in partition `n % 3`.
@@ -227,7 +233,23 @@ fn live_tail_takes_the_same_filter() {
     for value in [r#"{"n":5,"a":"yes"}"#, r#"{"n":6}"#, r#"{"n":7,"a":"yes"}"#] {
         console.post("/topics/orders/messages", &json!({ "partition": 0, "value": value }));
     }
-    assert_eq!(events.next().unwrap()["messages"][0]["offset"], 3);
+    assert_eq!(events.find(|event| event["messages"] != json!([])).unwrap()["messages"][0]["offset"], 3);
+}
+
+#[test]
+fn text_is_found_although_json_escapes_it() {
+    let (broker, console) = orders(0);
+    let values = [
+        r#"{"name": "J\u00fcrgen M\u00fcller"}"#,
+        r#"{"name": "Jürgen Müller"}"#,
+        r#"{"name": "J\u00f6rg"}"#,
+    ];
+    load(&broker, "orders", values.into_iter().map(|value| json!({ "value": value })));
+    for condition in [("text", "jürgen müller "), ("value", "JÜRGEN"), ("text", "/J.rgen/")] {
+        assert_eq!(search(&console, "orders", &[condition]).pop().unwrap()["matched"], 2, "{condition:?}");
+    }
+    let plan = console.get(&format!("/topics/orders/search/plan?{}", encoded(&[("text", "Jürgen Müller")])));
+    assert_eq!(lines(&run(&plan["command"])).len(), 2, "{plan}");
 }
 
 #[test]

@@ -9,11 +9,13 @@ use clap::{Args, Subcommand};
 use client::{ClientError, DeliveryStatus, NewRecord, Producer, ProducerOptions, Reader, ReaderOptions};
 use command_support::partitions::partitions;
 use model::Compression;
+use plans::Plan;
 use serde_json::{Value, json};
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 
 use super::common::{Common, Session};
+use super::destination::Destination;
 use super::interrupt::Interrupts;
 use super::load;
 use super::ui::{Column, Failure, Outcome, Progress, col, print_stderr};
@@ -29,7 +31,7 @@ pub enum BenchVerb {
     /// Produce to a topic as fast as possible, or at a fixed rate
     #[command(
         after_help = "Examples:\n  ottla topic create bench -n 6\n  ottla bench produce bench --size 1000 --time 10s\n  \
-                            ottla bench produce bench --rate 5000"
+                            ottla bench produce bench --rate 5000 --yes"
     )]
     Produce(ProduceArgs),
     /// Consume a whole topic as fast as possible
@@ -119,17 +121,51 @@ impl Measurement {
     }
 }
 
+/// Plans a benchmark, whose records are garbage to the consumers of a topic that is in use.
+async fn plan(session: &Session, args: &ProduceArgs, destination: &Destination) -> Result<Plan, Failure> {
+    let topic = &args.topic;
+    let mut plan = Plan::new(format!("write test records to topic {topic}"));
+    destination.check_writable(&session.cluster, &mut plan).await;
+    if plan.refusal.is_some() {
+        return Ok(plan);
+    }
+    destination.rules(args.compression, ProducerOptions::default().acks).check(&args.record(), None)?;
+    let mut partitions = partitions(session, topic, None).await?;
+    // The producer leaves out offline partitions too.
+    let has_leader =
+        |index| destination.topic.as_ref().and_then(|topic| topic.partition(index)?.leader).is_some();
+    partitions.retain(|(_, index)| has_leader(*index));
+    let starts = starts_of(&session.cluster, &partitions, Position::Start, false).await?;
+    let ends = end_of(&session.cluster, &partitions, false).await?;
+    let held: i64 = starts.iter().zip(&ends).map(|(start, end)| end - start).sum();
+    if held > 0 {
+        plan.destroys(format!(
+            "Topic {topic} has up to {}. Its consumers will receive the test records, which cannot be removed separately.",
+            load::records(held.unsigned_abs())
+        ));
+        if destination.retention().is_some_and(|retention| retention.bytes.is_some()) {
+            plan.destroys("Its retention.bytes may delete the existing records to make room.");
+        }
+    }
+    Ok(plan)
+}
+
+impl ProduceArgs {
+    fn record(&self) -> NewRecord {
+        let value = Some(Bytes::from(vec![b'x'; self.size]));
+        NewRecord { topic: Arc::from(&*self.topic), value, ..NewRecord::default() }
+    }
+}
+
 async fn produce(session: &Session, args: &ProduceArgs) -> Result<Outcome, Failure> {
-    partitions(session, &args.topic, None).await?;
-    if session.common.dry_run {
+    let mut destination = Destination::find(&session.cluster, &args.topic).await?;
+    destination.read_settings(&session.cluster).await;
+    if !session.approve(&Box::pin(plan(session, args, &destination)).await?)? {
         let mut outcome = Outcome::default();
         outcome.done("nothing was written", json!({ "topic": args.topic, "records": 0 }));
         return Ok(outcome);
     }
-    let usual = load::producer_options(
-        &session.cluster,
-        load::message_bytes_max(&session.cluster, &args.topic).await,
-    );
+    let usual = load::producer_options(&session.cluster, destination.message_bytes_max());
     let options = ProducerOptions { compression: args.compression, ..usual };
     let producer = Producer::new(Arc::clone(&session.cluster), options).stopping_on_failure();
     let (mut interrupts, started, mut sent) = (Interrupts::new(), Instant::now(), Sent::default());
@@ -158,11 +194,7 @@ async fn send(
     producer: &Producer,
     sent: &mut Sent,
 ) -> Result<(), Failure> {
-    let record = NewRecord {
-        topic: Arc::from(&*args.topic),
-        value: Some(Bytes::from(vec![b'x'; args.size])),
-        ..NewRecord::default()
-    };
+    let record = args.record();
     let mut progress = Progress::new(session.common.quiet);
     let (started, mut count) = (Instant::now(), 0u64);
     while started.elapsed() < args.time && sent.error.is_none() {

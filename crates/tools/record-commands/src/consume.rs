@@ -2,8 +2,11 @@
 
 mod format;
 mod partitions;
+mod pipe;
+mod plan;
 mod printer;
 mod queue;
+mod run;
 mod source;
 pub(crate) mod stdout;
 mod tail;
@@ -11,7 +14,6 @@ mod topics;
 
 use std::process::ExitCode;
 use std::sync::Arc;
-use std::time::Duration;
 
 use clap::Args;
 use client::admin::offsets::OffsetSpec;
@@ -19,18 +21,16 @@ use client::admin::offsets::OffsetSpec;
 use super::common::{Common, Session};
 use super::decoding::{SchemaArgs, Schemas, unknown_field, unreadable};
 use super::transactions::IsolationArgs;
-use super::ui::{Failure, Outcome, Output};
+use super::ui::{Failure, Outcome, Output, print_stderr};
 use super::words::Position;
 use format::Format;
 use printer::Printer;
 use query::Filter;
 use queue::QueueArgs;
+use run::{interrupted, print_records};
 use source::Source;
 use stdout::{Stdout, Stop};
 use topics::Selection;
-
-/// How long records that are being written may take after a signal. They count as unread if that is not enough.
-const WRITE_GRACE: Duration = Duration::from_secs(2);
 
 const HELP: &str = "Examples:
   ottla consume orders                                     read to the end, then stop
@@ -137,7 +137,7 @@ impl ConsumeArgs {
         } else if self.from == Some(Position::Committed) {
             return Err(Failure::usage("--from committed needs --group".to_owned()));
         }
-        self.queue.check(self.filter.is_some(), self.follow, self.common.dry_run)
+        self.queue.check(self.filter.is_some(), self.follow)
     }
 
     fn format(&self) -> Result<Format, Failure> {
@@ -170,12 +170,16 @@ async fn consume(session: &Session, args: &ConsumeArgs) -> Result<Outcome, Failu
         left: args.count.unwrap_or(u64::MAX),
     };
     let mut stop = Stop::new();
-    let mut source = tokio::select! {
+    let source = tokio::select! {
         biased;
-        source = Box::pin(Source::open(&session.cluster, args, selection, &mut printer)) => source?,
+        source = Box::pin(Source::open(session, args, selection, &mut printer)) => source?,
         () = stop.requested() => return Ok(Outcome::written()),
     };
-    let printed = Box::pin(print_records(&mut source, &mut printer, &mut stop)).await;
+    let Some(mut source) = source else {
+        print_stderr("nothing was read, because a share group counts every delivery");
+        return Ok(Outcome::written());
+    };
+    let printed = Box::pin(print_records(&mut source, &mut printer, &mut stop, args.common.quiet)).await;
     // A read that has its `--count` lacks nothing that is hidden, and may not have met every field.
     let is_at_end = printed == Ok(true);
     let filter = args.filter.as_ref();
@@ -195,40 +199,4 @@ async fn consume(session: &Session, args: &ConsumeArgs) -> Result<Outcome, Failu
         .chain(gaps.into_iter().flatten())
         .chain(failures)
         .fold(Outcome::written(), Outcome::failed))
-}
-
-/// Returns whether the source has ended.
-async fn print_records(
-    source: &mut Source,
-    printer: &mut Printer<'_>,
-    stop: &mut Stop,
-) -> Result<bool, Failure> {
-    while printer.left > 0 {
-        let records = tokio::select! {
-            biased;
-            () = stop.requested() => break,
-            records = source.next(printer.left) => records?,
-        };
-        let Some(records) = records else { return Ok(true) };
-        if records.is_empty() {
-            continue;
-        }
-        let is_written = tokio::select! {
-            is_written = source.print(printer, records) => is_written?,
-            () = stop.requested_since(WRITE_GRACE) => false,
-        };
-        if !is_written {
-            break;
-        }
-        tokio::select! {
-            biased;
-            () = source.confirm() => {}
-            () = stop.forced() => return Err(interrupted()),
-        }
-    }
-    Ok(false)
-}
-
-fn interrupted() -> Failure {
-    Failure::new("INTERRUPTED", "interrupted twice: the group may deliver printed records again".to_owned())
 }

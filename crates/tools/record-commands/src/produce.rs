@@ -1,12 +1,15 @@
 //! `ottla produce`
 //!
 //! ```text
-//! input (its own thread) ──records──▶ writer ──▶ client::Producer
-//!                                       └──deliveries──▶ ledger ──▶ report, with the --skip that resumes the load
+//! input (its own thread) ──records──▶ admission ──▶ writer ──▶ client::Producer
+//!        └──timestamps──▶ plan                        └──deliveries──▶ ledger ──▶ report, with the --skip that resumes the load
 //! ```
 
+mod admission;
+mod checks;
 mod input;
 mod ledger;
+mod plan;
 mod position;
 mod report;
 mod schemas;
@@ -21,17 +24,23 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use clap::Args;
-use client::{NewRecord, Producer, ProducerOptions};
-use model::Compression;
+use client::admin::topics::NewTopic;
+use client::partitioning::{Partitioner, Placement};
+use client::{Cluster, NewRecord, Producer, ProducerOptions};
+use model::{Compression, ErrorCode};
 use tokio::sync::Notify;
 
 use super::common::{Common, Session};
+use super::destination::Destination;
 use super::interrupt::Interrupts;
 use super::load;
 use super::ui::{Failure, Outcome, print_stderr};
 use super::words::{parse_assignment, parse_span, parse_time};
+use admission::Admission;
+use checks::{dry_run, prepare};
 use input::{Input, InputArgs, RecordReceiver};
 use ledger::Ledger;
+use plan::LoadPlan;
 use position::Stop;
 use report::Report;
 use schemas::SchemaArgs;
@@ -67,9 +76,12 @@ pub struct ProduceArgs {
     /// A header to add to every record; repeatable
     #[arg(short = 'H', long = "header", value_name = "NAME=VALUE", value_parser = parse_assignment)]
     headers: Vec<(String, String)>,
-    /// The partition of every record [default: chosen by key, like the Java producer]
+    /// The partition of every record [default: chosen by key]
     #[arg(long, value_name = "NUMBER")]
     partition: Option<i32>,
+    /// The hash of keys: murmur2 (Java), crc32 (librdkafka), fnv1a (sarama) or fnv1a-reference [default: that of the topic's keys]
+    #[arg(long, value_name = "NAME", conflicts_with = "partition")]
+    partitioner: Option<Partitioner>,
     /// The timestamp of every record [default: now]
     #[arg(long, value_name = "TIME", conflicts_with = "timestamp_field")]
     timestamp: Option<String>,
@@ -91,7 +103,7 @@ pub struct ProduceArgs {
     /// Skip this many records of the input, or those that a failed load has listed
     #[arg(long, value_name = "RECORDS", value_parser = Skip::parse)]
     skip: Option<Skip>,
-    /// Create the topic with the brokers' defaults if it does not exist
+    /// Create the topic if it does not exist, with the brokers' defaults and a retention that keeps the records
     #[arg(long)]
     create: bool,
     #[command(flatten)]
@@ -138,12 +150,17 @@ async fn try_produce(
     skip: &Skip,
     interrupts: &mut Interrupts,
 ) -> Result<Report, Failure> {
-    let input = interrupts.until_signal(Box::pin(args.open_input(session, skip))).await??;
+    let (mut plan, input) = interrupts.until_signal(Box::pin(args.open(session, skip))).await??;
     if session.common.dry_run {
-        return Ok(check(args.read(input), interrupts).await);
+        let dry_run = Box::pin(dry_run(session, args, skip, plan, args.read(&input)));
+        return interrupts.until_signal(dry_run).await?;
     }
-    let target = interrupts.until_signal(Box::pin(Target::open(session, args))).await??;
-    Ok(Box::pin(target.load(session, args, args.read(input), interrupts)).await)
+    let prepared = interrupts.until_signal(Box::pin(prepare(session, args, &mut plan, &input))).await??;
+    let target = interrupts.until_signal(Box::pin(Target::open(session, args, &plan.destination))).await??;
+    let mut admission = args.admission(&session.cluster, &plan.destination, skip);
+    admission.retention = (!prepared.accepts_loss).then_some(plan.incoming);
+    let records = prepared.records.unwrap_or_else(|| args.read(&input));
+    Ok(Box::pin(target.load(session, args, admission, records, interrupts)).await)
 }
 
 impl ProduceArgs {
@@ -151,7 +168,16 @@ impl ProduceArgs {
         self.value.is_some() || self.tombstone
     }
 
-    async fn open_input(&self, session: &Session, skip: &Skip) -> Result<Input, Failure> {
+    fn has_timestamps(&self) -> bool {
+        self.timestamp.is_some() || self.input.has_timestamps()
+    }
+
+    fn reads_terminal(&self) -> bool {
+        !self.is_single() && self.input.reads_stdin() && io::stdin().is_terminal()
+    }
+
+    /// Finds the topic and the schemas, before the user types any input.
+    async fn open(&self, session: &Session, skip: &Skip) -> Result<(LoadPlan, Arc<Input>), Failure> {
         self.input.check()?;
         let timestamp = self.timestamp.as_deref().map(|text| parse_time(text, client::now_ms())).transpose();
         let headers = self.headers.iter().map(|(name, value)| (name.clone(), Some(value.clone().into())));
@@ -163,40 +189,54 @@ impl ProduceArgs {
             headers: headers.collect(),
             timestamp: timestamp.map_err(Failure::usage)?,
         };
-        if !self.create {
-            // Check that the topic exists before the user types any input.
-            session.cluster.topic(&self.topic).await?;
-        }
+        let plan = self.plan(&session.cluster).await?;
         let encoders = self.schemas.encoders(session, &self.topic).await?;
-        Ok(Input { args: self.input.clone(), template, encoders, skip: skip.clone() })
+        Ok((plan, Arc::new(Input { args: self.input.clone(), template, encoders, skip: skip.clone() })))
     }
 
-    fn read(&self, input: Input) -> RecordReceiver {
+    async fn plan(&self, cluster: &Cluster) -> Result<LoadPlan, Failure> {
+        let mut found = Destination::find(cluster, &self.topic).await;
+        if self.create
+            && found.as_ref().is_err_and(|it| it.code() == Some(ErrorCode::UnknownTopicOrPartition))
+        {
+            let topic = NewTopic { name: self.topic.clone(), ..NewTopic::default() };
+            match LoadPlan::creating(cluster, topic).await {
+                Err(error) if error.code() == Some(ErrorCode::TopicAlreadyExists) => {}
+                plan => return Ok(plan?),
+            }
+            cluster.await_topic(&self.topic).await?;
+            found = Destination::find(cluster, &self.topic).await;
+        }
+        let mut destination = found?;
+        if !self.is_single() || self.has_timestamps() || self.common.dry_run {
+            destination.read_settings(cluster).await;
+        }
+        Ok(LoadPlan::new(destination, None))
+    }
+
+    fn admission<'a>(
+        &self,
+        cluster: &'a Arc<Cluster>,
+        destination: &'a Destination,
+        skip: &'a Skip,
+    ) -> Admission<'a> {
+        let placement = self.partitioner.map(|given| Placement::assumed(given, destination.partition_count));
+        Admission { cluster, destination, skip, placement, retention: None }
+    }
+
+    fn read(&self, input: &Arc<Input>) -> RecordReceiver {
         if self.is_single() {
             return input.single();
         }
-        if self.input.reads_stdin() && io::stdin().is_terminal() && !self.common.quiet {
+        if self.reads_terminal() && !self.common.quiet {
             print_stderr(if self.input.is_lines() {
                 "Each line is a record; Ctrl-D ends."
             } else {
                 "Reading from the terminal; Ctrl-D ends."
             });
         }
-        input.spawn()
+        Arc::clone(input).spawn()
     }
-}
-
-/// Parses and encodes the whole input, and writes nothing.
-async fn check(mut records: RecordReceiver, interrupts: &mut Interrupts) -> Report {
-    let mut valid = 0;
-    let read = async {
-        while records.next().await?.is_some() {
-            valid += 1;
-        }
-        Ok::<(), Stop>(())
-    };
-    let stop = interrupts.until_signal(read).await.unwrap_or_else(|failure| Err(failure.into())).err();
-    Report { stops: stop.into_iter().collect(), checked: Some(valid), ..Report::default() }
 }
 
 /// The producer of a load, and the limits of its topic.
@@ -208,14 +248,12 @@ struct Target {
 }
 
 impl Target {
-    async fn open(session: &Session, args: &ProduceArgs) -> Result<Self, Failure> {
+    async fn open(session: &Session, args: &ProduceArgs, destination: &Destination) -> Result<Self, Failure> {
         let cluster = &session.cluster;
-        let message_bytes_max =
-            if args.is_single() { None } else { load::message_bytes_max(cluster, &args.topic).await };
+        let message_bytes_max = destination.message_bytes_max();
         let options = ProducerOptions {
             acks: args.acks,
             compression: args.compression,
-            creates_topics: args.create,
             ..load::producer_options(cluster, message_bytes_max)
         };
         let batch_bytes = options.batch_bytes;
@@ -234,13 +272,14 @@ impl Target {
         self,
         session: &Session,
         args: &ProduceArgs,
+        admission: Admission<'_>,
         records: RecordReceiver,
         interrupts: &mut Interrupts,
     ) -> Report {
         let (producer, is_quiet, started) = (&self.producer, session.common.quiet, Notify::new());
         let is_atomic = self.transaction.is_some();
         let mut writer = Writer {
-            cluster: &session.cluster,
+            admission,
             producer,
             rate: args.rate,
             batch_bytes: self.batch_bytes,

@@ -14,11 +14,15 @@ use client::{Cluster, Record, ShareConsumer};
 use tokio::time::Instant;
 
 use super::printer::{Fate, Printer};
+use super::stdout::stdout_pipe;
 use super::topics::Layout;
 use crate::ui::Failure;
 
 /// Records acquired at a time, as by Java's `max.poll.records`.
 const RECORDS_MAX: u64 = 500;
+/// A pipe starts with one record, and gets this many times more with each fetch. If its reader wants only a few, the others
+/// would each lose a delivery attempt.
+const PIPE_GROWTH: u64 = 4;
 /// Time limit for a request of the group's lag, which waits for offline partitions.
 const LAG_TIMEOUT: Duration = Duration::from_secs(1);
 
@@ -47,10 +51,9 @@ enum Ack {
 
 impl QueueArgs {
     /// Refuses combinations that would lose records unasked.
-    pub(super) fn check(&self, has_filter: bool, follows: bool, is_dry_run: bool) -> Result<(), Failure> {
+    pub(super) fn check(&self, has_filter: bool, follows: bool) -> Result<(), Failure> {
         let message = match self.share_group {
             None => return Ok(()),
-            _ if is_dry_run => "--dry-run cannot be used with --share-group: every delivery counts",
             _ if has_filter && self.unmatched.is_none() => {
                 "--filter with --share-group needs --unmatched accept, release or reject, because records that do not \
                  match are delivered too"
@@ -73,6 +76,8 @@ pub(super) struct Queue {
     unmatched: Ack,
     /// The fate of the records that are being printed.
     noted: Vec<(Arc<str>, i32, i64, Ack)>,
+    /// Number of records to acquire next.
+    records_max: u64,
     /// Number of records to release at the end.
     held: u64,
     has_acquired: bool,
@@ -93,6 +98,7 @@ impl Queue {
             printed: args.ack.unwrap_or(Ack::Accept),
             unmatched: args.unmatched.unwrap_or(Ack::Release),
             noted: Vec::new(),
+            records_max: if stdout_pipe().is_some() { 1 } else { RECORDS_MAX },
             held: 0,
             has_acquired: false,
             active_at: Instant::now(),
@@ -108,7 +114,10 @@ impl Queue {
         if self.are_locks_expiring() {
             return Ok(Vec::new());
         }
-        let records = self.consumer.next(left.min(RECORDS_MAX) as usize).await?;
+        let records = self.consumer.next(left.min(self.records_max) as usize).await?;
+        if !records.is_empty() {
+            self.records_max = (self.records_max * PIPE_GROWTH).min(RECORDS_MAX);
+        }
         self.has_acquired |= !records.is_empty();
         Ok(records)
     }

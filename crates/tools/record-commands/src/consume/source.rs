@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use client::admin::groups;
 use client::admin::offsets::OffsetSpec;
 use client::{
     Cluster, GroupConsumer, GroupOptions, ReaderOptions, Record, Seek, Subscription, Unavailable, now_ms,
@@ -13,10 +14,14 @@ use tokio::time::Instant;
 
 use super::ConsumeArgs;
 use super::partitions::Partitions;
+use super::pipe::{Pipe, Receipt};
+use super::plan::plan;
 use super::printer::{Fate, Printer};
 use super::queue::Queue;
 use super::tail::Tail;
 use super::topics::{Layout, Selection, Watcher};
+use crate::approval::approve;
+use crate::common::Session;
 use crate::ui::{Failure, escape, print_stderr};
 use crate::unavailable::{OutageLog, failures};
 use crate::words::Position;
@@ -50,15 +55,23 @@ enum Kind {
 }
 
 impl Source {
-    /// Finds the topics. With `--tail`, also prints the newest records, and continues after them.
+    /// Finds the topics, and asks before a group loses records. With `--tail`, also prints the newest records, and continues after
+    /// them. Returns `None` for the dry run of a share group, whose records cannot be read without a delivery.
     pub(super) async fn open(
-        cluster: &Arc<Cluster>,
+        session: &Session,
         args: &ConsumeArgs,
         selection: Arc<Selection>,
         printer: &mut Printer<'_>,
-    ) -> Result<Self, Failure> {
+    ) -> Result<Option<Self>, Failure> {
+        let cluster = &session.cluster;
         let layout = resolve(cluster, args, &selection).await?;
         let mut warnings = check_topics(args, &selection, &layout)?;
+        if let Some(group) = args.group.as_ref().or(args.queue.share_group.as_ref()) {
+            let is_approved = approve(session, Box::pin(plan(cluster, args, group, &layout)).await?).await?;
+            if !is_approved && args.group.is_none() {
+                return Ok(None);
+            }
+        }
         let options =
             ReaderOptions { committed_only: !args.isolation.uncommitted, ..ReaderOptions::default() };
         let bounds = args.filter.as_ref().map_or_default(Filter::bounds);
@@ -69,6 +82,8 @@ impl Source {
         let mut failed = Vec::new();
         let kind = if let Some(group) = &args.queue.share_group {
             Kind::Queue(Box::new(Queue::join(cluster, group, &args.queue, &layout)))
+        } else if let Some(group) = args.group.as_ref().filter(|_| args.common.dry_run) {
+            Box::pin(read_after_offsets(cluster, args, group, &layout, options)).await?
         } else if let Some(group) = &args.group {
             join_group(cluster, args, group, &layout, options)?
         } else if let Some(count) = args.tail {
@@ -100,7 +115,17 @@ impl Source {
             args.follow.then(|| Watcher::start(Arc::clone(cluster), Arc::clone(&selection), &layout));
         let (cluster, outages, is_quiet) = (Arc::clone(cluster), OutageLog::default(), args.common.quiet);
         warnings.iter().for_each(|warning| warn(is_quiet, warning));
-        Ok(Self { cluster, kind, selection, layout, watcher, outages, is_quiet, failures: failed, hidden })
+        Ok(Some(Self {
+            cluster,
+            kind,
+            selection,
+            layout,
+            watcher,
+            outages,
+            is_quiet,
+            failures: failed,
+            hidden,
+        }))
     }
 
     /// Returns the next records, possibly none, or `None` at the end. `left` is the number that may still be printed.
@@ -117,7 +142,9 @@ impl Source {
             Kind::Partitions(partitions) => {
                 (partitions.reader.next().await, partitions.reader.take_truncations())
             }
-            Kind::Group { consumer, .. } => (consumer.next().await?, consumer.take_truncations()),
+            Kind::Group { consumer, .. } => {
+                (consumer.next_without_marking().await?, consumer.take_truncations())
+            }
             Kind::Queue(queue) => {
                 let records = queue.next(left).await?;
                 if records.is_empty() && self.watcher.is_none() {
@@ -219,7 +246,32 @@ impl Source {
         printer.print(records, &mut note).await
     }
 
-    /// Marks the noted records as processed. Call it only after writing them, so that an interruption leaves them for the
+    /// Returns whether printing a record takes it from a group.
+    pub(super) fn is_member(&self) -> bool {
+        !matches!(self.kind, Kind::Partitions(_))
+    }
+
+    /// Returns whether the noted records must be confirmed before the next ones are read.
+    pub(super) fn awaits_confirmation(&self) -> bool {
+        match &self.kind {
+            Kind::Partitions(_) => false,
+            Kind::Group { consumer, .. } => consumer.is_about_to_rejoin(),
+            Kind::Queue(_) => true,
+        }
+    }
+
+    /// Waits for the reader of the pipe. A command that follows waits without a limit.
+    pub(super) async fn receipt(&mut self, pipe: &mut Pipe) -> Receipt {
+        let timeout =
+            if self.watcher.is_some() { Duration::MAX } else { self.cluster.options().request_timeout };
+        let receipt = Box::pin(pipe.receipt(timeout));
+        match &mut self.kind {
+            Kind::Queue(queue) => queue.consumer.renewing(receipt).await,
+            _ => receipt.await,
+        }
+    }
+
+    /// Marks the noted records as processed. Call it only after they were received, so that an interruption leaves them for the
     /// group to read again.
     pub(super) async fn confirm(&mut self) {
         match &mut self.kind {
@@ -284,6 +336,26 @@ fn check_topics(args: &ConsumeArgs, selection: &Selection, layout: &Layout) -> R
     Ok(warnings)
 }
 
+/// Reads what a member would, without joining the group.
+async fn read_after_offsets(
+    cluster: &Arc<Cluster>,
+    args: &ConsumeArgs,
+    group: &str,
+    layout: &Layout,
+    options: ReaderOptions,
+) -> Result<Kind, Failure> {
+    let end = (!args.follow).then_some(Seek::END);
+    let mut partitions =
+        Partitions::new(Arc::clone(cluster), options, layout, Seek::At(args.group_start()?), end);
+    for committed in groups::offsets(cluster, group).await? {
+        let topic = layout.topics.get(&committed.topic);
+        if topic.is_some_and(|(_, partitions)| partitions.binary_search(&committed.partition).is_ok()) {
+            partitions.reader.add(&committed.topic, committed.partition, Seek::Exact(committed.offset), end);
+        }
+    }
+    Ok(Kind::Partitions(Box::new(partitions)))
+}
+
 fn join_group(
     cluster: &Arc<Cluster>,
     args: &ConsumeArgs,
@@ -294,9 +366,6 @@ fn join_group(
     let mut options = GroupOptions::new(group, Subscription::Named(layout.subscription()));
     let start = args.group_start()?;
     (options.start, options.reader) = (Some(start), reader);
-    if args.common.dry_run {
-        options.commit_interval = None;
-    }
     let consumer = GroupConsumer::new(Arc::clone(cluster), options).tolerating_outages();
     let consumer = Box::new(if args.follow { consumer } else { consumer.until_end() });
     // The end of a topic that is found later would be after its first records.

@@ -1,5 +1,6 @@
 //! Writes to stdout without blocking the runtime, and notices when the command should stop.
 
+use std::cell::Cell;
 use std::fs::File;
 use std::io::{self, Write as _};
 use std::os::fd::AsFd as _;
@@ -15,11 +16,19 @@ use crate::ui::Failure;
 
 /// Stdout, written from another thread. While a pipe is full, signals are still handled and heartbeats are still sent.
 /// It has its own descriptor, so that an abandoned write does not hold the lock of [`io::stdout`].
-pub(crate) struct Stdout(Arc<File>);
+pub(crate) struct Stdout {
+    file: Arc<File>,
+    written: Cell<u64>,
+}
 
 impl Stdout {
     pub(crate) fn new() -> Result<Self, Failure> {
-        Ok(Self(Arc::new(duplicate().map_err(|error| failure(&error))?)))
+        Ok(Self { file: Arc::new(duplicate().map_err(|error| failure(&error))?), written: Cell::new(0) })
+    }
+
+    /// Returns the number of bytes that were passed to [`Self::write`].
+    pub(super) fn written(&self) -> u64 {
+        self.written.get()
     }
 
     /// Returns false if the reader has closed the pipe.
@@ -27,7 +36,8 @@ impl Stdout {
         if bytes.is_empty() {
             return Ok(true);
         }
-        let file = Arc::clone(&self.0);
+        self.written.update(|written| written + bytes.len() as u64);
+        let file = Arc::clone(&self.file);
         let written = tokio::task::spawn_blocking(move || (&*file).write_all(&bytes)).await;
         match written.unwrap_or_else(|error| Err(error.into())) {
             Ok(()) => Ok(true),
@@ -48,16 +58,13 @@ fn failure(error: &io::Error) -> Failure {
 /// Listens for signals, and for the end of the program that reads stdout.
 pub(crate) struct Stop {
     interrupts: Interrupts,
-    /// Stdout, if it is a pipe. It is only watched, so it stays in blocking mode.
     pipe: Option<Sender>,
     is_requested: bool,
 }
 
 impl Stop {
     pub(crate) fn new() -> Self {
-        let pipe = duplicate().ok().filter(|file| file.metadata().is_ok_and(|it| it.file_type().is_fifo()));
-        let pipe = pipe.and_then(|pipe| Sender::from_file_unchecked(pipe).ok());
-        Self { interrupts: Interrupts::for_consumer(), pipe, is_requested: false }
+        Self { interrupts: Interrupts::for_consumer(), pipe: stdout_pipe(), is_requested: false }
     }
 
     /// Waits until the command should stop. Later calls return at once.
@@ -82,7 +89,13 @@ impl Stop {
     }
 }
 
-async fn closed(pipe: Option<&Sender>) {
+/// Returns stdout, if it is a pipe. It is only watched, so it stays in blocking mode.
+pub(super) fn stdout_pipe() -> Option<Sender> {
+    let pipe = duplicate().ok().filter(|file| file.metadata().is_ok_and(|it| it.file_type().is_fifo()))?;
+    Sender::from_file_unchecked(pipe).ok()
+}
+
+pub(super) async fn closed(pipe: Option<&Sender>) {
     match pipe {
         Some(pipe) => drop(pipe.ready(Interest::ERROR).await),
         None => std::future::pending().await,

@@ -30,7 +30,7 @@ use record_codec::{Encoder, Part};
 
 use self::csv::{Csv, CsvOptions};
 use super::position::{Position, Stop};
-use super::skip::{Route, Skip};
+use super::skip::Skip;
 use crate::load;
 use crate::ui::Failure;
 pub(super) use args::InputArgs;
@@ -49,13 +49,13 @@ pub(super) struct Input {
     /// The fields that the command line sets for all records.
     pub(super) template: NewRecord,
     pub(super) encoders: Vec<Encoder>,
+    /// Its ranges that are limited to a lane are applied later, when the partitioner is known.
     pub(super) skip: Skip,
 }
 
 #[derive(Debug)]
 pub(super) struct InputRecord {
     pub(super) position: Position,
-    pub(super) route: Route,
     pub(super) record: NewRecord,
 }
 
@@ -78,7 +78,7 @@ impl InputRecord {
 
 impl Input {
     /// Reads the input on a thread of its own, because reading from a terminal or a pipe blocks.
-    pub(super) fn spawn(self) -> RecordReceiver {
+    pub(super) fn spawn(self: Arc<Self>) -> RecordReceiver {
         let (sender, receiver) = read_ahead::channel();
         std::thread::spawn(move || {
             let sender = RecordSender::new(sender);
@@ -89,7 +89,7 @@ impl Input {
     }
 
     /// Returns the one record that the command line describes.
-    pub(super) fn single(self) -> RecordReceiver {
+    pub(super) fn single(&self) -> RecordReceiver {
         let position = Position { file: None, line: None, record: 1 };
         let record = self.finish(position, self.template.clone());
         RecordReceiver::of_single(record.map_err(|reason| Failure::usage(reason).into()))
@@ -97,7 +97,7 @@ impl Input {
 
     fn finish(&self, position: Position, mut record: NewRecord) -> Result<InputRecord, String> {
         self.encoders.iter().try_for_each(|encoder| encoder.encode(&mut record)).map_err(|error| error.0)?;
-        Ok(InputRecord { position, route: Route::of(&record), record })
+        Ok(InputRecord { position, record })
     }
 
     /// Sends each record, until the input ends or the receiver is gone.
@@ -173,17 +173,12 @@ impl Input {
                 return Ok(true);
             }
             cursor.records += 1;
-            if position.record <= self.skip.first() {
+            if self.skip.covers(position.record, None) {
                 continue;
             }
             let mut record = self.template.clone();
             let parsed = records.parse(&mut record).and_then(|()| self.finish(position.clone(), record));
-            let parsed = match parsed {
-                Ok(parsed) if self.skip.covers(position.record, Some(parsed.route)) => continue,
-                Ok(parsed) => parsed,
-                Err(_) if self.skip.covers(position.record, None) => continue,
-                Err(reason) => return Err(Stop::at(position, Failure::usage(reason))),
-            };
+            let parsed = parsed.map_err(|reason| Stop::at(position, Failure::usage(reason)))?;
             if !emit(parsed) {
                 return Ok(false);
             }

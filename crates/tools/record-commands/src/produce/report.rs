@@ -1,5 +1,7 @@
 //! The report of a load, which is the same however the load ended.
 
+use model::ErrorCode;
+use plans::{Operation, Permission};
 use serde_json::json;
 
 use super::ledger::Summary;
@@ -30,6 +32,8 @@ pub(super) struct Report {
     pub(super) transaction: Option<(Transaction, End)>,
     /// With `--dry-run`, the number of valid records.
     pub(super) checked: Option<u64>,
+    /// With `--dry-run`, whether the topic would be created.
+    pub(super) creates_topic: bool,
 }
 
 impl Report {
@@ -66,7 +70,12 @@ impl Report {
         });
         let line = if let Some(checked) = self.checked {
             item["valid"] = checked.into();
-            format!("nothing was written; {} would be", records(checked))
+            let creation = if self.creates_topic {
+                format!(", and topic {topic} would be created")
+            } else {
+                String::new()
+            };
+            format!("nothing was written; {} would be{creation}", records(checked))
         } else if let Some(delivered) = only {
             item["partition"] = delivered.partition.into();
             item["offset"] = delivered.offset.into();
@@ -85,6 +94,9 @@ impl Report {
             let hint = "the transaction timed out, or another producer has started with the same --txn";
             outcome.fail(if end.is_some() && is_fenced(&failure.code) {
                 failure.with_hint(hint)
+            } else if failure.code == ErrorCode::ClusterAuthorizationFailed.name() {
+                // The brokers refuse a producer id to a user who may write to no topic.
+                Permission::Topic(Operation::Write, topic).denied().into()
             } else {
                 *failure
             });

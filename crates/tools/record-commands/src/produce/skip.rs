@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use client::NewRecord;
-use client::producer::murmur2;
+use client::partitioning::Partitioner;
 
 const KEYLESS: &str = "nokey";
 
@@ -17,9 +17,9 @@ const KEYLESS: &str = "nokey";
 pub(super) struct Route(Option<u32>);
 
 impl Route {
-    pub(super) fn of(record: &NewRecord) -> Self {
-        let hash = || record.key.as_ref().map(|key| murmur2(key) & i32::MAX);
-        Self(record.partition.or_else(hash).map(i32::unsigned_abs))
+    pub(super) fn of(record: &NewRecord, partitioner: Partitioner) -> Self {
+        let hash = || record.key.as_ref().map(|key| partitioner.hash(key));
+        Self(record.partition.map(i32::unsigned_abs).or_else(hash))
     }
 
     fn lane(self, count: u32) -> Lane {
@@ -71,7 +71,7 @@ impl Skip {
         self.first
     }
 
-    /// Returns whether a record is skipped. A record that cannot be parsed has no route.
+    /// Returns whether a record is skipped. Without a route, ranges that are limited to a lane do not apply.
     pub(super) fn covers(&self, record: u64, route: Option<Route>) -> bool {
         let is_in = |lane: Lane| match lane {
             Lane::Keyless => route == Some(Route(None)),

@@ -6,6 +6,7 @@ use std::time::Duration;
 use client::admin::configs::{Resource, ResourceKind};
 use client::{ClientError, CoordinatorKind, Producer, ProducerOptions};
 use model::{ErrorCode, shell};
+use plans::{Operation, Permission};
 use tokio::sync::Notify;
 use tokio::time::{Instant, sleep, sleep_until};
 
@@ -24,6 +25,7 @@ const NOTE_AFTER: Duration = Duration::from_secs(10);
 /// Ctrl-C also ends the program that feeds the pipe. Its signal gets this long to arrive, so that a truncated input is not committed.
 const SIGNAL_TIME: Duration = Duration::from_millis(20);
 const RETRY_PAUSE: Duration = Duration::from_millis(100);
+const TIMEOUT_HINT: &str = "--txn-timeout must be between 1ms and the brokers' transaction.max.timeout.ms";
 
 #[derive(Debug)]
 pub(super) struct Transaction {
@@ -92,9 +94,7 @@ impl Transaction {
                 // The user may not read the broker's limit, and it is lower than usual.
                 Err(_) if !is_given && timeout > Duration::from_secs(1) => timeout = timeout * 3 / 4,
                 Err(error) => {
-                    let hint =
-                        "--txn-timeout must be between 1ms and the brokers' transaction.max.timeout.ms";
-                    return Err(Failure::from(error).with_hint(hint));
+                    return Err(Failure::from(error).with_hint(TIMEOUT_HINT));
                 }
             }
         };
@@ -152,6 +152,21 @@ impl Transaction {
             )),
         }
     }
+}
+
+/// Fails if the coordinator would refuse the id or the timeout. Unlike [`Transaction::begin`], it fences no producer.
+pub(super) async fn check(session: &Session, id: &str, timeout: Option<Duration>) -> Result<(), Failure> {
+    if let Some(refusal) = Permission::TransactionalId(Operation::Write, id).refusal(&session.cluster).await {
+        return Err(refusal.into());
+    }
+    let Some(timeout) = timeout else { return Ok(()) };
+    if timeout.is_zero() || timeout_max(session, id).await.is_some_and(|max| timeout > max) {
+        let message = format!("transaction {id}: the brokers do not allow this timeout");
+        return Err(
+            Failure::new(ErrorCode::InvalidTransactionTimeout.name(), message).with_hint(TIMEOUT_HINT)
+        );
+    }
+    Ok(())
 }
 
 async fn timeout_max(session: &Session, id: &str) -> Option<Duration> {

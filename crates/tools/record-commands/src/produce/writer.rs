@@ -2,14 +2,17 @@
 
 use std::time::Duration;
 
-use client::{ClientError, Cluster, Producer};
+use client::partitioning::Partitioner;
+use client::{ClientError, Producer};
 use model::ErrorCode;
 use tokio::sync::Notify;
 use tokio::time::Instant;
 
+use super::admission::Admission;
 use super::input::{InputRecord, RecordReceiver};
 use super::ledger::Ledger;
 use super::position::Stop;
+use super::skip::Route;
 use crate::ui::Progress;
 use crate::words::count;
 
@@ -19,7 +22,7 @@ const OPEN_MAX: usize = 20_000;
 const OVERHEAD_BYTES: usize = 128;
 
 pub(super) struct Writer<'a> {
-    pub(super) cluster: &'a Cluster,
+    pub(super) admission: Admission<'a>,
     pub(super) producer: &'a Producer,
     /// Records per second.
     pub(super) rate: Option<u64>,
@@ -38,6 +41,7 @@ impl Writer<'_> {
     pub(super) async fn write(&mut self, mut records: RecordReceiver, is_quiet: bool) -> Result<(), Stop> {
         let mut progress = Progress::new(is_quiet);
         let (started, mut sent, mut bytes) = (Instant::now(), 0u64, 0);
+        let mut partitioner = Partitioner::default();
         while self.ledger.advance() {
             let has_room = self.ledger.open_count() < OPEN_MAX;
             let next = tokio::select! {
@@ -47,20 +51,25 @@ impl Writer<'_> {
                 () = self.ledger.oldest_settled() => continue,
             };
             let Some(record) = next? else { break };
+            let Some(route) = self.admission.admit(&record).await? else { continue };
+            if self.admission.partitioner() != partitioner {
+                partitioner = self.admission.partitioner();
+                self.producer.set_partitioner(partitioner);
+            }
             if let Some(rate) = self.rate.filter(|rate| *rate > 0) {
                 tokio::time::sleep_until(started + Duration::from_secs_f64(sent as f64 / rate as f64)).await;
             }
             sent += 1;
             bytes += record.size_bytes() as u64;
-            self.send(record).await?;
+            self.send(record, route).await?;
             progress.show(sent, 0, bytes);
         }
         Ok(())
     }
 
-    async fn send(&mut self, input: InputRecord) -> Result<(), Stop> {
+    async fn send(&mut self, input: InputRecord, route: Route) -> Result<(), Stop> {
         let size_bytes = input.size_bytes();
-        let InputRecord { position, route, record } = input;
+        let InputRecord { position, record } = input;
         if let Some(max) = self.record_bytes_max.filter(|max| size_bytes > *max) {
             let what = format!(
                 "the record has {} bytes, and the topic accepts {}",
@@ -83,7 +92,7 @@ impl Writer<'_> {
         if let Some(topic) = first_topic {
             self.started.notify_one();
             self.partitions =
-                self.cluster.topic(&topic).await.map_or(1, |topic| topic.partitions.len() as u32);
+                self.admission.cluster.topic(&topic).await.map_or(1, |topic| topic.partitions.len() as u32);
         }
         if is_alone {
             self.producer.flush().await;

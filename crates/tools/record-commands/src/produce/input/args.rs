@@ -91,6 +91,15 @@ impl InputArgs {
         self.files().iter().any(|path| path.as_os_str() == "-")
     }
 
+    /// Returns whether the input can be read twice.
+    pub(in crate::produce) fn is_repeatable(&self) -> bool {
+        !self.reads_stdin() && self.files().iter().all(|path| path.is_file())
+    }
+
+    pub(in crate::produce) fn has_timestamps(&self) -> bool {
+        self.json || self.timestamp_field.is_some()
+    }
+
     pub(in crate::produce) fn is_lines(&self) -> bool {
         !(self.csv || self.json || self.json_values) && self.whole_file.is_none() && self.delimiter.is_none()
     }

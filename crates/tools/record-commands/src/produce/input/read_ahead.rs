@@ -4,10 +4,13 @@
 //! so no record waits for a slow pipe.
 
 use std::cell::RefCell;
+use std::collections::VecDeque;
 use std::io::{self, Read};
 use std::rc::Rc;
+use std::time::Duration;
 
 use tokio::sync::mpsc;
+use tokio::time::{Instant, timeout_at};
 
 use super::InputRecord;
 use crate::produce::position::Stop;
@@ -15,6 +18,10 @@ use crate::ui::Failure;
 
 /// The size at which a chunk is passed on, however little input it came from.
 const CHUNK_BYTES: usize = 256 << 10;
+/// Limits of [`RecordReceiver::peek`]: the memory of the records, the time after the first one, and a pause of the input.
+const PEEK_BYTES_MAX: usize = 16 << 20;
+const PEEK_TIME_MAX: Duration = Duration::from_secs(2);
+const PEEK_PAUSE_MAX: Duration = Duration::from_millis(250);
 
 /// Some records, or `None` at the end of the input. A channel that closes without that has lost its reader.
 type Message = Result<Option<Vec<InputRecord>>, Stop>;
@@ -22,11 +29,13 @@ type Message = Result<Option<Vec<InputRecord>>, Stop>;
 /// Creates a channel that holds one chunk, besides the one being filled and the one being written.
 pub(super) fn channel() -> (mpsc::Sender<Message>, RecordReceiver) {
     let (sender, receiver) = mpsc::channel(1);
-    (sender, RecordReceiver { receiver, chunk: Vec::new().into_iter() })
+    (sender, RecordReceiver { receiver, peeked: VecDeque::new(), chunk: Vec::new().into_iter() })
 }
 
 pub(in crate::produce) struct RecordReceiver {
     receiver: mpsc::Receiver<Message>,
+    /// Messages that come before those in the channel.
+    peeked: VecDeque<Message>,
     chunk: std::vec::IntoIter<InputRecord>,
 }
 
@@ -41,6 +50,28 @@ impl RecordReceiver {
         Self { chunk: chunk.into_iter(), ..receiver }
     }
 
+    /// Reads the start of the input, and passes each record to `inspect` without consuming it. Returns whether that was all.
+    pub(in crate::produce) async fn peek(&mut self, mut inspect: impl FnMut(&InputRecord)) -> bool {
+        self.chunk.as_slice().iter().for_each(&mut inspect);
+        let mut bytes = 0;
+        let mut next = self.receiver.recv().await;
+        let deadline = Instant::now() + PEEK_TIME_MAX;
+        while let Some(message) = next {
+            self.peeked.push_back(message);
+            let Some(Ok(Some(records))) = self.peeked.back() else { return true };
+            records.iter().for_each(&mut inspect);
+            bytes += records.iter().map(|record| size_of_val(record) + record.size_bytes()).sum::<usize>();
+            if bytes >= PEEK_BYTES_MAX || Instant::now() >= deadline {
+                break;
+            }
+            next = timeout_at(deadline.min(Instant::now() + PEEK_PAUSE_MAX), self.receiver.recv())
+                .await
+                .ok()
+                .flatten();
+        }
+        false
+    }
+
     /// Returns the next record, or `None` at the end of the input. Cancel safe.
     pub(in crate::produce) async fn next(&mut self) -> Result<Option<InputRecord>, Stop> {
         let lost =
@@ -49,7 +80,11 @@ impl RecordReceiver {
             if let Some(record) = self.chunk.next() {
                 return Ok(Some(record));
             }
-            let Some(chunk) = self.receiver.recv().await.ok_or_else(lost)?? else { return Ok(None) };
+            let message = match self.peeked.pop_front() {
+                Some(message) => message,
+                None => self.receiver.recv().await.ok_or_else(lost)?,
+            };
+            let Some(chunk) = message? else { return Ok(None) };
             self.chunk = chunk.into_iter();
         }
     }
