@@ -2,6 +2,7 @@
 
 use std::io::Read as _;
 
+use client::partitioning::Partitioner;
 use serde_json::{Value, json};
 use tests::broker_process::BrokerProcess;
 use tests::browser::Browser;
@@ -108,7 +109,42 @@ fn resend_copies_the_previewed_record_exactly() {
     let draft = json!({ "key": "a\tb", "value": "it's\n", "headers": [["h", null]] });
     run(&console.post("/topics/odd/messages", &draft)["command"]);
     assert_eq!(contents(&broker, "odd"), vec![json!([draft["key"], draft["value"], draft["headers"]]); 2]);
-    assert!(console.refused(&path(0), &request(&plan)).1.contains("changed since the preview"));
+    for path in [path(0), format!("{}/preview", path(0))] {
+        assert!(console.refused(&path, &request(&plan)).1.contains("has another record now"));
+    }
+}
+
+#[test]
+fn writes_follow_the_topic_s_keys_and_spare_protected_topics() {
+    let (broker, console) = start();
+    let keys: String = (0..24).map(|number| format!("c{number}:v\n")).collect();
+    let write = |topic, partitioner| {
+        broker
+            .ottla(&["produce", topic, "-K", ":", "--partitioner", partitioner])
+            .stdin(keys.clone())
+            .succeeds();
+    };
+    broker.ottla(&["topic", "create", "python", "mixed", "-n", "6"]).succeeds();
+    write("python", "crc32");
+    write("mixed", "crc32");
+    write("mixed", "murmur2");
+    for key in ["c1", "c2", "c3", "c4"] {
+        let written = console.post("/topics/python/messages", &json!({ "key": key, "value": null }));
+        assert_eq!(written["partition"], Partitioner::Crc32.partition(key.as_bytes(), 6));
+    }
+    let (status, error) = console.refused("/topics/mixed/messages", &json!({ "key": "c1", "value": "v" }));
+    assert!(status == 409 && error.contains("no known partitioner"), "{error}");
+
+    let listed = console.get("/topics/mixed/messages/0/0");
+    let preview = "/topics/mixed/messages/0/0/resend/preview";
+    let plan = console.post(preview, &json!({ "topic": "python", "source": listed["digest"] }));
+    let key = plan["message"]["key"]["text"].as_str().unwrap();
+    assert_eq!(plan["partition"], Partitioner::Crc32.partition(key.as_bytes(), 6));
+    for topic in ["_schemas", "__consumer_offsets"] {
+        let draft = json!({ "key": "k", "value": "v", "raw": true });
+        assert_eq!(console.refused(&format!("/topics/{topic}/messages"), &draft).0, 403);
+        assert_eq!(console.refused(preview, &json!({ "topic": topic })).0, 403);
+    }
 }
 
 /// A browser on the console's pages.
@@ -184,6 +220,7 @@ fn messages_are_searched_inspected_exported_and_resent_in_a_browser() {
     visit.open("odd/messages/0/0");
     visit.click(".resend");
     visit.sees("dialog", "a value of 3 bytes and 3 headers");
+    visit.sees("dialog", "Value: ");
     visit.check_layout("resend");
     assert_eq!(contents(&broker, "odd").len(), 6, "a preview writes nothing");
     visit.click("dialog .main");

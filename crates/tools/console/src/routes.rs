@@ -154,6 +154,7 @@ impl Console {
                 let (json, reservation) = body::receive(body, &self.memory, &user.holder()).await?;
                 // The session may have ended while the body arrived.
                 self.sessions.user(headers, browser).await?;
+                user.request_ids.admit(headers)?;
                 let changed = change(&user, path, &json).await;
                 // The response can repeat the request.
                 Ok(body::hold(changed.map_or_else(Failure::into_response, Page::into_response), reservation))
@@ -174,7 +175,11 @@ impl Console {
         };
         let response = match Box::pin(self.stream(user, path, query)).await {
             Some(response) => response?,
-            None => self.show(user, path, query).await?.into_response(),
+            None => {
+                let mut page = self.show(user, path, query).await?;
+                page.body["is_subject_to_acls"] = user.is_subject_to_acls().into();
+                page.into_response()
+            }
         };
         // Only a stream continues to work while it is sent.
         if let Some((_, reservation)) = reservation.filter(|(purpose, _)| *purpose != Purpose::Request) {
@@ -295,15 +300,19 @@ async fn change(user: &User, path: &[&str], body: &[u8]) -> Result<Page, Failure
         ["schema-compatibility"] => schemas::set_level(user, &parse(body)?).await,
         ["schema-compatibility", "preview"] => Ok(schemas::preview_level(user, &parse(body)?)),
         ["acls"] => acls::create(user, parse(body)?).await,
-        ["acls", "preview"] => acls::preview_creation(user, &parse::<Vec<_>>(body)?),
+        ["acls", "preview"] => acls::preview_creation(user, parse(body)?).await,
         ["acls", "delete"] => acls::delete(user, parse(body)?).await,
-        ["acls", "delete", "preview"] => acls::preview_deletion(user, &parse::<Vec<_>>(body)?),
-        ["users"] => users::set_password(user, parse(body)?).await,
-        ["users", "preview"] => users::preview_password(user, &parse(body)?),
+        ["acls", "delete", "preview"] => acls::preview_deletion(user, parse(body)?).await,
+        ["users"] => users::set_password(user, users::PasswordVerb::Create, parse(body)?).await,
+        ["users", "preview"] => users::preview_password(user, users::PasswordVerb::Create, parse(body)?).await,
+        ["passwords"] => users::set_password(user, users::PasswordVerb::Change, parse(body)?).await,
+        ["passwords", "preview"] => {
+            users::preview_password(user, users::PasswordVerb::Change, parse(body)?).await
+        }
         ["users", name, "delete"] => users::delete(user, name).await,
         ["users", name, "delete", "preview"] => users::preview_deletion(user, name).await,
         ["quotas"] => quotas::alter(user, &parse(body)?).await,
-        ["quotas", "preview"] => quotas::preview(user, &parse(body)?),
+        ["quotas", "preview"] => quotas::preview(user, &parse(body)?).await,
         _ => changes::route(user, path, body).await,
     }
 }

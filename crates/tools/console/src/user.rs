@@ -11,6 +11,7 @@ use crate::identity::{Holder, Identity, Refusal};
 use crate::lag_timestamps::LagTimestamps;
 use crate::memory::{Allowance, Memory};
 use crate::options::Options;
+use crate::request_ids::RequestIds;
 
 /// The client ID that brokers see.
 const CLIENT_ID: &str = "ottla-console";
@@ -29,6 +30,7 @@ pub(crate) struct User {
     /// The same for the offsets of share groups, which block while a share coordinator is unavailable.
     pub(crate) shares: Cluster,
     pub(crate) lag_timestamps: LagTimestamps,
+    pub(crate) request_ids: RequestIds,
     options: Arc<Options>,
     memory: Arc<Memory>,
     security: PeerSecurity,
@@ -51,6 +53,7 @@ impl User {
             controllers: cluster(options, &security),
             shares: cluster(options, &security),
             lag_timestamps: LagTimestamps::default(),
+            request_ids: RequestIds::default(),
             options: Arc::clone(options),
             memory: Arc::clone(memory),
             security,
@@ -103,8 +106,14 @@ impl User {
         Command::ottla(verb, &self.options.advertised, self.name.is_some())
     }
 
-    pub(crate) fn is_audit_topic(&self, name: &str) -> bool {
-        self.options.audit_topic.as_deref() == Some(name)
+    /// Returns whether lists may lack what this user may not describe.
+    pub(crate) fn is_subject_to_acls(&self) -> bool {
+        self.options.access.is_subject_to_acls(&self.identity.principal())
+    }
+
+    /// Returns whether the cluster itself depends on a topic. Brokers do not mark the registry's and the audit log's as internal.
+    pub(crate) fn is_protected_topic(&self, name: &str) -> bool {
+        name.starts_with("__") || name == "_schemas" || self.options.audit_topic.as_deref() == Some(name)
     }
 
     /// Returns the time in milliseconds since the epoch.

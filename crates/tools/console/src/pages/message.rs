@@ -6,7 +6,7 @@ use axum::body::Body;
 use axum::http::StatusCode;
 use axum::response::Response;
 use bytes::Bytes;
-use model::{ErrorCode, Uuid};
+use model::ErrorCode;
 use tokio::sync::Semaphore;
 
 use crate::answer::{Failure, Page, attachment};
@@ -25,7 +25,7 @@ static READS: Semaphore = Semaphore::const_new(4);
 
 pub(crate) async fn page(user: &User, at: FetchPosition) -> Result<Page, Failure> {
     let command = command(user, &at, "-o json");
-    let body = read(user, at, |message, _| full(&message)).await?;
+    let body = read(user, at, |message| full(&message)).await?;
     Ok(Page::new(body, command, Missing::default()))
 }
 
@@ -33,9 +33,9 @@ pub(crate) async fn page(user: &User, at: FetchPosition) -> Result<Page, Failure
 pub(crate) async fn download(user: &User, at: FetchPosition, part: &str) -> Result<Response, Failure> {
     let name = format!("{}-{}-{}", at.topic, at.partition, at.offset);
     let (name, content) = match part {
-        "key" => (name + "-key.bin", read(user, at, |message, _| copy(message.stored.key)).await?),
-        "value" => (name + "-value.bin", read(user, at, |message, _| copy(message.stored.value)).await?),
-        "record" => (name + ".json", Some(read(user, at, |message, _| json_line(&message)).await??)),
+        "key" => (name + "-key.bin", read(user, at, |message| copy(message.stored.key)).await?),
+        "value" => (name + "-value.bin", read(user, at, |message| copy(message.stored.value)).await?),
+        "record" => (name + ".json", Some(read(user, at, |message| json_line(&message)).await??)),
         _ => return Err(Failure::new(StatusCode::NOT_FOUND, "not found: expected key, value or record")),
     };
     let content =
@@ -63,11 +63,11 @@ pub(super) fn command(user: &User, at: &FetchPosition, options: &str) -> String 
     Scope::at(at.partition, at.offset).command(consume, &at.topic)
 }
 
-/// Reads a record, and calls `convert` with it and the id of its topic. Both happen off the serving threads.
+/// Reads a record, and calls `convert` with it. Both happen off the serving threads.
 pub(super) async fn read<T: Send + 'static>(
     user: &User,
     at: FetchPosition,
-    convert: fn(Message, Uuid) -> T,
+    convert: fn(Message) -> T,
 ) -> Result<T, Failure> {
     let FetchPosition { topic, partition, offset } = &at;
     let absent =
@@ -80,14 +80,18 @@ pub(super) async fn read<T: Send + 'static>(
     let _permit = READS.acquire().await;
     let data = match fetch(&user.cluster, leader, topic_id, &at, 0, FETCH_BYTES).await {
         Err(error) if error.code() == Some(ErrorCode::OffsetOutOfRange) => return Err(absent),
-        fetched => fetched?,
+        fetched => fetched.map_err(|error| Failure::about(&format!("{topic}-{partition}"), error))?,
     };
+    if (data.last_stable_offset..data.high_watermark).contains(offset) {
+        let message = format!("an open transaction holds back offset {offset} of {topic}-{partition}");
+        return Err(Failure::new(StatusCode::CONFLICT, message));
+    }
     let mut cursor =
         Cursor::new(&Arc::from(topic.as_str()), data, *offset..offset.saturating_add(1), user.allowance());
     let decoder = TopicDecoder::new(&user.cluster, topic);
     compute::drive(Box::pin(async move {
         match cursor.next().await {
-            Some(Ok(record)) => Ok(convert(decoder.decode(record).await, topic_id)),
+            Some(Ok(record)) => Ok(convert(decoder.decode(record).await)),
             Some(Err(unreadable)) => {
                 Err(Failure::new(StatusCode::BAD_GATEWAY, format!("{}: {}", unreadable.what, unreadable.why)))
             }

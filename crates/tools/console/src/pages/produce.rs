@@ -5,14 +5,16 @@ use std::time::Duration;
 
 use axum::http::StatusCode;
 use bytes::Bytes;
-use client::producer::partition_of;
+use client::partitioning::{self, PlacementError};
 use client::schema_registry::{RegistryError, Version};
 use client::text::shell_quote;
 use client::{NewRecord, Producer, ProducerOptions, SchemaId, SchemaRegistry};
 use model::{ErrorCode, clamp};
+use plans::{Operation, Permission};
 use record_codec::{Encoder, Part};
 use serde::Deserialize;
 use serde_json::json;
+use tokio::sync::Semaphore;
 
 use crate::answer::{Failure, Page};
 use crate::compute;
@@ -25,12 +27,14 @@ const ACK_TIMEOUT: Duration = Duration::from_secs(10);
 /// Limits on the JSON of a key or value, whose tree takes many times its size, and on its encoding.
 const JSON_BYTES_MAX: usize = 1 << 20;
 const ENCODED_BYTES_MAX: usize = 8 << 20;
+/// Bounds the memory of the key samples that are being read. The limit on connections bounds the queue.
+static SAMPLES: Semaphore = Semaphore::const_new(2);
 
 /// A record as submitted by the form.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Draft {
-    /// If absent, the key selects the partition as in Kafka's clients.
+    /// If absent, the key selects the partition as it does for the topic's producers.
     partition: Option<i32>,
     key: Option<String>,
     /// `None` is a tombstone.
@@ -46,7 +50,7 @@ pub(crate) async fn produce(user: &User, topic: &str, draft: &Draft) -> Result<P
     let bytes = |text: &Option<String>| text.clone().map(Bytes::from);
     let mut record = NewRecord {
         topic: topic.into(),
-        partition: None,
+        partition: draft.partition,
         key: bytes(&draft.key),
         value: bytes(&draft.value),
         headers: draft.headers.iter().map(|(name, value)| (name.clone(), bytes(value))).collect(),
@@ -69,7 +73,7 @@ pub(crate) async fn produce(user: &User, topic: &str, draft: &Draft) -> Result<P
         schemas.push((part, id));
     }
     // Other producers choose the partition by the encoded key too.
-    let partition = choose_partition(user, topic, draft.partition, record.key.as_deref()).await?;
+    let partition = choose_partition(user, &record).await?;
     let offset = write(user, NewRecord { partition: Some(partition), ..record }).await?;
     let mut body = json!({ "topic": topic, "partition": partition, "offset": offset });
     for (part, id) in &schemas {
@@ -109,16 +113,23 @@ async fn latest_encoder(
     Ok(Some((id, encoder.with_bytes_max(ENCODED_BYTES_MAX))))
 }
 
-/// Returns the requested partition, or else that of the key, after checking that it can be written.
-pub(super) async fn choose_partition(
-    user: &User,
-    topic: &str,
-    requested: Option<i32>,
-    key: Option<&[u8]>,
-) -> Result<i32, Failure> {
+/// Returns the record's partition, or else that of its key, after checking that the user may write to it.
+pub(super) async fn choose_partition(user: &User, record: &NewRecord) -> Result<i32, Failure> {
+    let topic = &*record.topic;
+    if user.is_protected_topic(topic) {
+        let message = format!("{topic} is an internal topic, which the console does not change");
+        return Err(Failure::new(StatusCode::FORBIDDEN, message));
+    }
     let topology = Topology::of(user, topic).await?;
+    if let Some(refusal) = Permission::Topic(Operation::Write, topic).refusal(&user.cluster).await {
+        return Err(Failure::new(StatusCode::FORBIDDEN, refusal.message));
+    }
     let count = topology.topics.get(topic).map_or(0, |topic| topic.partitions.len());
-    let partition = requested.unwrap_or_else(|| partition(key, count, rand::random()));
+    let partition = match (record.partition, &record.key) {
+        (Some(partition), _) => partition,
+        (None, Some(key)) => partition_of_key(user, record, key, clamp::count_i32(count)).await?,
+        (None, None) => clamp::count_i32(rand::random_range(0..count.max(1))),
+    };
     if topology.leader(topic, partition).is_none() {
         let message = if usize::try_from(partition).is_ok_and(|index| index < count) {
             "the partition has no leader"
@@ -128,6 +139,32 @@ pub(super) async fn choose_partition(
         return Err(Failure::new(StatusCode::CONFLICT, format!("{topic}-{partition}: {message}")));
     }
     Ok(partition)
+}
+
+/// Returns the partition in which the topic's producers put `key`.
+async fn partition_of_key(user: &User, record: &NewRecord, key: &[u8], count: i32) -> Result<i32, Failure> {
+    let cluster = Arc::clone(&user.cluster);
+    let topic = Arc::clone(&record.topic);
+    // The cached metadata may be from before the topic grew, or was created again.
+    cluster.forget_topic(&topic);
+    let _permit = SAMPLES.acquire().await;
+    let placement =
+        compute::drive(Box::pin(async move { partitioning::detect(&cluster, &topic).await })).await?;
+    let partition = placement.and_then(|placement| match record.value {
+        Some(_) => Ok(placement.partition(key)),
+        None => placement.tombstone_partition(key),
+    });
+    partition.map_err(|error| {
+        let fix = match (&error, error.closest()) {
+            (PlacementError::Cluster(error), _) => return error.clone().into(),
+            (PlacementError::Scattered { .. }, _) => "write a null value to each of them".to_owned(),
+            (_, Some(closest)) => {
+                format!("choose a partition ({closest} chooses {})", closest.partition(key, count))
+            }
+            (_, None) => "choose a partition".to_owned(),
+        };
+        Failure::new(StatusCode::CONFLICT, format!("{error}; {fix}"))
+    })
 }
 
 /// Writes a record whose partition is set, and returns its offset once it is committed.
@@ -152,15 +189,6 @@ pub(super) async fn write(user: &User, record: NewRecord) -> Result<i64, Failure
     Ok(written.offset)
 }
 
-/// Picks a partition as Kafka's clients do, so that equal keys share one.
-fn partition(key: Option<&[u8]>, count: usize, random: u32) -> i32 {
-    let count = clamp::count_i32(count).max(1);
-    match key {
-        Some(key) => partition_of(key, count),
-        None => i32::try_from(random >> 1).unwrap_or(0) % count,
-    }
-}
-
 /// Uses JSON input, which can express every key, value and header.
 fn command(user: &User, topic: &str, partition: i32, draft: &Draft, schemas: &[(Part, SchemaId)]) -> String {
     let line =
@@ -170,16 +198,4 @@ fn command(user: &User, topic: &str, partition: i32, draft: &Draft, schemas: &[(
     });
     let produce = produce.argument(topic);
     format!("printf '%s\\n' {} | {}", shell_quote(&line.to_string()), String::from(produce))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn keyless_record_gets_a_valid_partition() {
-        assert_eq!(partition(None, 3, 14), 1);
-        assert_eq!(partition(None, 0, u32::MAX), 0);
-        assert_eq!(partition(Some(b"a"), 9, 1), partition(Some(b"a"), 9, 2));
-    }
 }

@@ -1,7 +1,6 @@
 //! Writes a copy of a record, with its stored key, value and headers and the current time.
 
 use axum::http::StatusCode;
-use bytes::Bytes;
 use client::NewRecord;
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -10,7 +9,7 @@ use super::message;
 use super::produce::{choose_partition, write};
 use crate::answer::{Failure, Page};
 use crate::missing::Missing;
-use crate::reading::FetchPosition;
+use crate::reading::{FetchPosition, digest, row};
 use crate::user::User;
 
 #[derive(Debug, Deserialize)]
@@ -19,7 +18,7 @@ pub(crate) struct ResendRequest {
     topic: String,
     /// If absent, a record keeps its partition within its own topic. In another, its key selects the partition.
     partition: Option<i32>,
-    /// The preview's `source`. If it is present, the copy is made only if that is still the record at this offset.
+    /// The `digest` of a listed record, or a preview's `source`. If it is present, that must still be the record at this offset.
     source: Option<String>,
 }
 
@@ -46,13 +45,12 @@ pub(crate) async fn apply(user: &User, at: FetchPosition, request: &ResendReques
 
 async fn plan(user: &User, at: FetchPosition, request: &ResendRequest) -> Result<Plan, Failure> {
     let consume = message::command(user, &at, "--raw -o json");
-    let (stored, topic_id) = message::read(user, at, |message, topic_id| (message.stored, topic_id)).await?;
-    // An offset gets another record if its topic is created again, or its log is truncated.
-    let source = format!("{topic_id}:{}:{}", stored.leader_epoch, stored.timestamp);
-    if request.source.as_ref().is_some_and(|previewed| *previewed != source) {
+    let (shown, source, stored) =
+        message::read(user, at, |message| (row(&message), digest(&message.stored), message.stored)).await?;
+    if request.source.as_ref().is_some_and(|shown| *shown != source) {
         return Err(Failure::new(
             StatusCode::CONFLICT,
-            "the record has changed since the preview; preview it again",
+            "this offset has another record now, as after its topic was deleted and created again; reload the list",
         ));
     }
     let headers =
@@ -62,23 +60,17 @@ async fn plan(user: &User, at: FetchPosition, request: &ResendRequest) -> Result
     })?;
     let topic = &request.topic;
     let requested = request.partition.or((**topic == *stored.topic).then_some(stored.partition));
-    let partition = choose_partition(user, topic, requested, stored.key.as_deref()).await?;
-    let body = json!({
-        "topic": topic,
-        "partition": partition,
-        "source": source,
-        "key_bytes": stored.key.as_ref().map(Bytes::len),
-        "value_bytes": stored.value.as_ref().map(Bytes::len),
-        "header_count": headers.len(),
-    });
-    let record = NewRecord {
+    let mut record = NewRecord {
         topic: topic.as_str().into(),
-        partition: Some(partition),
+        partition: requested,
         key: stored.key,
         value: stored.value,
         headers,
         timestamp: Some(user.now()),
     };
+    let partition = choose_partition(user, &record).await?;
+    record.partition = Some(partition);
+    let body = json!({ "topic": topic, "partition": partition, "source": source, "message": shown });
     let produce =
         user.ottla_command("produce").with(&format!("--json --partition {partition} --timestamp now"));
     Ok(Plan { record, body, command: format!("{consume} | {}", String::from(produce.argument(topic))) })

@@ -1,6 +1,8 @@
 //! Formats records as JSON. Whatever is left out is marked: see `is_truncated`, `header_count` and [`shown`].
 
 use bytes::Bytes;
+use client::Record;
+use model::murmur2;
 use record_codec::{Encoded, Part};
 use serde_json::{Value, json};
 
@@ -88,12 +90,21 @@ fn of(message: &Message, limits: &Limits) -> Value {
         "value_bytes": record.value.as_ref().map(Bytes::len),
         "bytes": record.size_bytes(),
         "codec": message.codec.name(),
+        "digest": digest(record),
         "is_truncated": is_truncated,
     });
     row["key"] = part(message, Part::Key, limits.key);
     row["value"] = part(message, Part::Value, limits.value);
     row["headers"] = headers.into();
     row
+}
+
+/// Identifies a record's content. An offset gets another record if its topic is created again, or its log is truncated.
+pub(crate) fn digest(record: &Record) -> String {
+    let headers = record.headers.iter().flat_map(|(name, value)| [Some(name), value.as_ref()]);
+    let parts = [record.key.as_ref(), record.value.as_ref()].into_iter().chain(headers);
+    let hash = parts.fold(0i32, |hash, part| hash.wrapping_mul(31) ^ part.map_or(-1, |bytes| murmur2(bytes)));
+    format!("{}:{hash:08x}", record.timestamp)
 }
 
 fn length(bytes: Option<&Bytes>) -> usize {

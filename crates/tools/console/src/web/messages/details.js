@@ -14,11 +14,12 @@ import { notice } from '/assets/parts.js';
  * @typedef {import('/assets/messages/encodings.js').Part} Part
  * @typedef {{ partition: number, offset: number, timestamp: number, key: Part | null, value: Part | null,
  *   headers: { name: Part, value: Part | null }[], header_count: number, key_bytes: number | null, value_bytes: number | null,
- *   bytes: number, codec: string, is_truncated: boolean }} Message
+ *   bytes: number, codec: string, digest: string, is_truncated: boolean }} Message
  * @typedef {{ key: string, value: string }} Encodings
  */
 
 const HEADERS_AT_ONCE = 100;
+const SUMMARY_CHARACTERS = 300;
 
 /**
  * Returns the encodings that the URL names.
@@ -70,7 +71,18 @@ export function details(topic, row, encodings) {
     row.key === null ? el('p', { class: 'quiet' }, 'There is no key.') : section('Key', row.key, row.key_bytes ?? 0, { topic, path, encoding: encodings.key }),
     row.value === null ? el('p', null, 'The value is null: compaction removes the key.') : section('Value', row.value, row.value_bytes ?? 0, { topic, path, encoding: encodings.value }),
     row.header_count > 0 && headers(row),
-    el('div', { class: 'actions' }, resendButton(topic, row), download(`${path}/record`, 'Download as JSON'), link(path, 'Link to this message')));
+    el('div', { class: 'actions' }, resendButton(topic, row, (message) => summary(message, encodings)), download(`${path}/record`, 'Download as JSON'), link(path, 'Link to this message')));
+}
+
+/**
+ * Renders the time of a message, and the beginnings of its key and value.
+ * @param {Message} row
+ * @param {Encodings} encodings
+ */
+function summary(row, encodings) {
+  const line = (/** @type {string} */ name, /** @type {Part | null} */ part, /** @type {string} */ encoding) =>
+    el('p', null, el('strong', null, `${name}: `), part === null ? el('span', { class: 'quiet' }, 'null') : inline(part, encoding, SUMMARY_CHARACTERS));
+  return el('div', null, el('p', { class: 'quiet' }, time(row.timestamp)), line('Key', row.key, encodings.key), line('Value', row.value, encodings.value));
 }
 
 /**

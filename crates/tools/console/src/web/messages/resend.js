@@ -7,17 +7,19 @@ import { Submission } from '/assets/submission.js';
 
 /**
  * @param {string} topic
- * @param {{ partition: number, offset: number }} row
+ * @param {{ partition: number, offset: number, digest: string }} row
+ * @param {(message: any) => Node} summarize renders the message that a preview has read
  */
-export function resendButton(topic, row) {
-  return el('button', { type: 'button', class: 'writes resend', onclick: () => resend(topic, row) }, 'Resend…');
+export function resendButton(topic, row, summarize) {
+  return el('button', { type: 'button', class: 'writes resend', onclick: () => resend(topic, row, summarize) }, 'Resend…');
 }
 
 /**
  * @param {string} topic
- * @param {{ partition: number, offset: number }} row
+ * @param {{ partition: number, offset: number, digest: string }} row
+ * @param {(message: any) => Node} summarize renders the message that a preview has read
  */
-function resend(topic, row) {
+function resend(topic, row, summarize) {
   const path = address('topics', topic, 'messages', row.partition, row.offset, 'resend');
   const target = el('input', { name: 'topic', value: topic, required: true, spellcheck: 'false' });
   const partition = el('input', { name: 'partition', type: 'number', min: 0, placeholder: 'automatic' });
@@ -27,8 +29,8 @@ function resend(topic, row) {
     close.focus();
     submission.apply(path, { topic: plan.topic, partition: plan.partition, source: plan.source }, describeWritten, { uncertain: mayBeWritten(plan.topic) });
   };
-  const preview = () => submission.preview(path, { topic: target.value.trim(), partition: partition.value === '' ? null : Number(partition.value) },
-    (plan) => [describe(plan), terminal(plan.command), el('button', { type: 'button', class: 'main', onclick: () => send(plan) }, 'Resend')]);
+  const preview = () => submission.preview(path, { topic: target.value.trim(), partition: partition.value === '' ? null : Number(partition.value), source: row.digest },
+    (plan) => [summarize(plan.message), describe(plan), terminal(plan.command), el('button', { type: 'button', class: 'main', onclick: () => send(plan) }, 'Resend')]);
   const form = el('form', { class: 'row', onsubmit: (/** @type {Event} */ event) => { event.preventDefault(); preview(); } },
     field('To topic', target), field('Partition', partition), el('button', null, 'Preview'));
   const submission = new Submission(form);
@@ -45,10 +47,10 @@ export function mayBeWritten(topic) {
   return ['The message may have been written. Check ', messages, ' before you send it again.'];
 }
 
-/** @param {{ topic: string, partition: number, key_bytes: number | null, value_bytes: number | null, header_count: number }} plan */
+/** @param {{ topic: string, partition: number, message: { key_bytes: number | null, value_bytes: number | null, header_count: number } }} plan */
 function describe(plan) {
   const part = (/** @type {string} */ name, /** @type {number | null} */ bytes) => (bytes === null ? `no ${name}` : `a ${name} of ${plural(bytes, 'byte')}`);
   return notice('warning', 'This writes a new message to ', el('strong', null, text(plan.topic), `, partition ${plan.partition}`),
-    `, with ${part('key', plan.key_bytes)}, ${part('value', plan.value_bytes)} and ${plural(plan.header_count, 'header')}, exactly as stored. It gets the current time. `,
-    plan.value_bytes === null ? 'In a compacted topic, it deletes the key.' : 'Consumers will process it like any other.');
+    `, with ${part('key', plan.message.key_bytes)}, ${part('value', plan.message.value_bytes)} and ${plural(plan.message.header_count, 'header')}, exactly as stored. It gets the current time. `,
+    plan.message.value_bytes === null ? 'In a compacted topic, it deletes the key.' : 'Consumers will process it like any other.');
 }
