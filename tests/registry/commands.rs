@@ -1,5 +1,6 @@
 //! `ottla schema`, `produce` and `consume` against Ottla's registry, over HTTP and over the broker connection.
 
+mod copy;
 mod records;
 
 use serde_json::{Value, json};
@@ -89,8 +90,9 @@ fn register_check_and_compare(fixture: &Fixture) {
         );
     }
     fixture.expect(&format!("schema check a/b {invalid}"), 1, "bites");
-    fixture.expect(&format!("schema check a/b {rescaled}"), 0, "warning: ");
-    fixture.expect(&format!("schema check a/b {rescaled} --deny-warnings"), 3, "scale");
+    fixture.expect(&format!("schema check a/b {rescaled}"), 3, "scale");
+    fixture.expect(&format!("schema check a/b {rescaled} --yes"), 0, "warning: ");
+    fixture.expect(&format!("schema check a/b {rescaled} --yes --deny-warnings"), 3, "scale");
 
     fixture.expect(&format!("schema diff a/b {second}"), 0, "+      \"name\": \"note\",\n");
     fixture.stdout(&format!("schema register a/b {second}"));
@@ -98,7 +100,8 @@ fn register_check_and_compare(fixture: &Fixture) {
     assert_eq!(fixture.stdout("schema list"), "SUBJECT  VERSION  ID  TYPE\na/b            2   2  AVRO\n");
     let printed: Value = serde_json::from_str(&fixture.stdout("schema get a/b --version 1")).unwrap();
     assert_eq!(printed, serde_json::from_str::<Value>(ORDER).unwrap());
-    fixture.expect(&format!("schema register a/b {rescaled}"), 0, "warning: ");
+    fixture.expect(&format!("schema register a/b {rescaled}"), 2, "pass --yes");
+    fixture.expect(&format!("schema register a/b {rescaled} --yes"), 0, "values are wrong");
 }
 
 fn configure_and_delete(fixture: &Fixture) {
@@ -109,8 +112,21 @@ fn configure_and_delete(fixture: &Fixture) {
     assert_eq!(fixture.registry.get("/config/a%2Fb")["normalize"], true);
     fixture.expect("schema config a/b --reset", 0, "BACKWARD  inherited");
 
+    fixture.stdout("schema config --compatibility full --set compatibilityPolicy=lenient");
+    fixture.stdout("schema config a/b --set normalize=true");
+    let config = fixture.registry.get("/config/a%2Fb");
+    assert_eq!([&config["compatibilityLevel"], &config["compatibilityPolicy"]], ["FULL", "LENIENT"]);
+    fixture.stdout("schema config --reset");
+
     fixture.expect("schema mode a/b --set readonly", 0, "READONLY  own");
-    assert_eq!(fixture.json("schema delete a/b --yes")["errors"][0]["code"], "OPERATION_NOT_PERMITTED");
+    for change in [
+        "delete a/b --yes",
+        "delete a/b --dry-run",
+        "config a/b --reset --dry-run",
+        "mode a/b --set import --dry-run",
+    ] {
+        assert_eq!(fixture.json(&format!("schema {change}"))["errors"][0]["code"], "OPERATION_NOT_PERMITTED");
+    }
     fixture.expect("schema mode a/b --reset", 0, "READWRITE  inherited");
 
     fixture.expect("schema delete a/b", 2, "pass --yes");

@@ -12,7 +12,19 @@ use super::Fixture;
 fn source_and_target() -> (Fixture, Fixture) {
     let (source, target) = (Fixture::new(&[]), Fixture::new(&[]));
     source.fill("orders", "3", "a:1\nb:2\nc:3\nd:4\ne:5\n");
-    source.stdout_of(&["produce", "orders", "-k", "f", "--value", "6", "-H", "h=x", "--timestamp", "@1234"]);
+    source.stdout_of(&[
+        "produce",
+        "orders",
+        "-k",
+        "f",
+        "--value",
+        "6",
+        "-H",
+        "h=x",
+        "--timestamp",
+        "@1234",
+        "--yes",
+    ]);
     source.fill("trimmed", "1", "k:1\nk:2\nk:3\nk:4\n");
     source.stdout_of(&["topic", "trim", "trimmed", "--before", "2", "--yes"]);
     source.fill("emptied", "1", "k:1\nk:2\n");
@@ -137,7 +149,7 @@ fn follow_picks_up_new_topics_and_partitions() {
     let mut follower = target.tool(&["import", "--from", &source.address(), "--follow"]).spawn();
     let count = |topic: &str| target.tool(&["consume", topic, "-f", "%o\\n"]).run().stdout.lines().count();
     wait::until("what was there is here", || count("orders") == 6);
-    source.stdout_of(&["topic", "add-partitions", "orders", "--to", "4"]);
+    source.stdout_of(&["topic", "add-partitions", "orders", "--to", "4", "--yes"]);
     source.stdout_of(&["produce", "orders", "--partition", "3", "--value", "7"]);
     source.fill("later", "2", "a:1\nb:2\nc:3\n");
     wait::until("what was made is here", || count("orders") == 7 && count("later") == 3);
@@ -262,7 +274,7 @@ fn documented_acls_suffice_and_without_delete_the_rest_is_copied() {
     assert_eq!(done.code, Some(0), "{done}");
     assert!(done.stdout.contains("group billing") && done.stdout.contains("alice"), "{done}");
 
-    source.stdout_of(&["topic", "add-partitions", "orders", "--to", "4"]);
+    source.stdout_of(&["topic", "add-partitions", "orders", "--to", "4", "--yes"]);
     source.stdout_of(&["topic", "trim", "trimmed", "--before", "3", "--yes"]);
     source.stdout_of(&["produce", "trimmed", "--value", "5"]);
     let done = import();
@@ -330,7 +342,7 @@ fn a_source_that_was_recreated_between_runs_is_refused() {
     // The new topics begin with the same record, so only their ids tell them from the old ones.
     let create = |topic: &str| {
         source.stdout_of(&["topic", "create", topic, "-n", "1"]);
-        source.stdout_of(&["produce", topic, "--value", "same", "--timestamp", "@1234"]);
+        source.stdout_of(&["produce", topic, "--value", "same", "--timestamp", "@1234", "--yes"]);
     };
     target.stdout_of(&["topic", "create", "existing", "-n", "1"]);
     for topic in ["new", "existing"] {

@@ -218,18 +218,27 @@ fn transaction_finds_an_unreadable_timeout_limit_and_reports_an_unanswered_commi
 fn failed_copy_and_benchmark_report_what_they_wrote() {
     let fixture = Fixture::new(&[]);
     fixture.stdout_of(&["topic", "create", "from", "to", "-n", "2"]);
-    let line = |number: u64| json!({ "key": (number != 7).then_some("k"), "value": number, "partition": number % 2 });
+    // Only the brokers can tell that this key's schema id is not registered, so the copy fails midway.
+    let key = json!({ "base64": "AAAAAE0C" });
+    let line = |number: u64| json!({ "key": (number == 7).then_some(&key), "value": number, "partition": number % 2 });
     let lines: String = (1..=20).map(|number| format!("{}\n", line(number))).collect();
     fixture.tool(&["produce", "from", "--json"]).stdin(lines).succeeds();
     // A compacted topic rejects records without a key.
     fixture.stdout_of(&["config", "set", "topic:to", "cleanup.policy=compact"]);
     let (report, code) = fixture.json(&["bench", "produce", "to", "--time", "1m", "--rate", "100"]);
-    assert_eq!((code, &report["items"][0]["records"]), (Some(1), &json!(0)), "{report}");
+    assert_eq!((code, &report["errors"][0]["code"]), (Some(1), &json!("INVALID_RECORD")), "{report}");
+    fixture.stdout_of(&[
+        "config",
+        "set",
+        "topic:to",
+        "cleanup.policy=delete",
+        "confluent.key.schema.validation=true",
+    ]);
     let (report, code) = fixture.json(&["topic", "copy", "from", "to"]);
     let item = &report["items"][0];
     assert_eq!((code, &item["duplicates_max"]), (Some(1), &json!(0)), "{report}");
     assert_eq!(item["records"], sorted_numbers(&fixture, "to").len(), "{report}");
-    fixture.stdout_of(&["config", "set", "topic:to", "cleanup.policy=delete"]);
+    fixture.stdout_of(&["config", "set", "topic:to", "confluent.key.schema.validation=false"]);
     let beyond = fixture.fails(&["topic", "copy", "from", "to", "--resume", "0:0-1000"], 2);
     assert!(beyond.stderr.contains("from-0 ends at offset"), "{beyond}");
     fixture.stdout_of(&["topic", "copy", "from", "to", "--resume", item["resume"].as_str().unwrap()]);

@@ -41,8 +41,19 @@ fn exit_code_reflects_cluster_status() {
 fn records_are_copied_to_another_cluster_with_keys_headers_and_times() {
     let (target, source) = (Fixture::new(&[]), Fixture::new(&[]));
     target.fill("orders", "3", "a:{\"n\": 1}\nb:{\"n\": 2}\nc:{\"n\": 3}\n");
-    let record =
-        ["produce", "orders", "-k", "d", "--value", "{\"n\": 4}", "-H", "h=x", "--timestamp", "@1234"];
+    let record = [
+        "produce",
+        "orders",
+        "-k",
+        "d",
+        "--value",
+        "{\"n\": 4}",
+        "-H",
+        "h=x",
+        "--timestamp",
+        "@1234",
+        "--yes",
+    ];
     target.stdout_of(&record);
     let copied = target.stdout_of(&[
         "topic",

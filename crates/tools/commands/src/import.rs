@@ -5,17 +5,20 @@
 //!                                                                                     ▲───follow───┘
 //! ```
 //!
-//! The target cluster holds the only state: the next run resumes at its log end offsets.
+//! The target cluster holds the only state: the next run resumes at its log end offsets, and asks before it adds to what is in the
+//! target's [`history`].
 
 mod access_control;
 mod brokers;
 mod copy_positions;
 mod entity_settings;
 mod groups;
+mod history;
 mod identity;
 mod new_topics;
 mod producers;
 mod records;
+mod schemas;
 mod shares;
 mod topics;
 
@@ -26,19 +29,26 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use clap::{Args, ValueEnum};
+use client::admin::governance;
+use client::admin::offsets::Wanted;
 use client::copy::is_retention;
-use client::{Cluster, Topic};
+use client::{ClientError, Cluster, Topic};
+use model::ErrorCode;
+use plans::{Operation, Permission, Plan};
 use regex::Regex;
 use serde_json::json;
 use tokio::time::Instant;
 
 use super::common::{Common, Session};
+use super::copier::new_topic::assignments;
+use super::copier::{Route, Site};
 use super::ui::{Failure, Outcome, Progress, escape, print_stderr};
 use super::words::{count, plural};
 use copy_positions::Ends;
 use groups::Groups;
+use history::Differences;
 use records::Copier;
-use topics::{PreparedTopic, assignments};
+use topics::PreparedTopic;
 
 /// Interval at which groups and new topics are checked in follow mode.
 const POLL_INTERVAL: Duration = Duration::from_secs(5);
@@ -80,7 +90,7 @@ pub(crate) struct ImportArgs {
     common: Common,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, ValueEnum)]
 enum Kind {
     /// Topics, with their configuration and records
     Topics,
@@ -97,15 +107,22 @@ enum Kind {
 }
 
 /// The context of one import run.
+#[derive(Clone)]
 pub(super) struct Import<'a> {
     args: &'a ImportArgs,
+    route: &'a Route,
+    is_dry_run: bool,
     from: Arc<Cluster>,
     to: Arc<Cluster>,
 }
 
 impl Import<'_> {
     fn is_dry_run(&self) -> bool {
-        self.args.common.dry_run
+        self.is_dry_run
+    }
+
+    fn matches(&self, topic: &str) -> bool {
+        self.args.topics.is_empty() || self.args.topics.iter().any(|pattern| pattern.is_match(topic))
     }
 
     fn wants(&self, kind: Kind) -> bool {
@@ -121,14 +138,27 @@ async fn import(session: &Session, args: &ImportArgs) -> Result<Outcome, Failure
     if args.follow && !args.only.is_empty() && !args.only.contains(&Kind::Topics) {
         return Err(Failure::usage("--follow applies to records: add topics to --only".to_owned()));
     }
-    let from = session
-        .common
-        .connect_to(args.from.as_deref(), args.from_config.as_ref().or(args.from_profile.as_ref()))?;
-    let import = Import { args, from, to: Arc::clone(&session.cluster) };
-    let chosen = topics::choose(&import).await?;
+    let file = args.from_config.as_deref().or(args.from_profile.as_deref());
+    let route = Route { from: Site::other(session, args.from.as_deref(), file)?, to: Site::own(session) };
+    if route.has_one_cluster_id().await? {
+        let text = "source and target are the same cluster: --from names the old cluster, --brokers the Ottla cluster";
+        return Err(Failure::usage(text.to_owned()));
+    }
+    let preview = Import {
+        args,
+        route: &route,
+        is_dry_run: true,
+        from: Arc::clone(&route.from.cluster),
+        to: Arc::clone(&route.to.cluster),
+    };
+    let chosen = topics::choose(&preview).await?;
+    let plan = Box::pin(plan(&preview, &chosen)).await?;
+    let import = Import { is_dry_run: !session.approve(&plan)?, ..preview };
     let mut outcome = Outcome::default();
     // Copy these first, because the records may take days.
-    copy_access_control(&import, &mut outcome).await;
+    let mut differences = Differences::default();
+    copy_access_control(&import, &mut differences, &mut outcome).await;
+    differences.record(&import, &mut outcome).await;
     if !import.wants(Kind::Topics) && !import.wants(Kind::Groups) {
         return Ok(outcome);
     }
@@ -150,25 +180,49 @@ async fn import(session: &Session, args: &ImportArgs) -> Result<Outcome, Failure
     Ok(outcome)
 }
 
-async fn copy_access_control(import: &Import<'_>, outcome: &mut Outcome) {
+/// Finds what refuses the whole import, and what it would replace or restore. A topic is refused by itself, while the others are copied.
+async fn plan(preview: &Import<'_>, chosen: &[Topic]) -> Result<Plan, Failure> {
+    let mut plan = Plan::new("continue the import");
+    if preview.wants(Kind::Topics) {
+        if !preview.args.common.yes {
+            preview.route.refuse_exposure(&mut plan).await;
+        }
+        if let Err(ClientError::UnsupportedVersion { .. }) = governance::who_am_i(&preview.to).await {
+            let message = "the target cluster does not accept records with their original offsets: it must run this version of Ottla";
+            plan.refuse(ErrorCode::UnsupportedVersion, message);
+        }
+        plan.require(&preview.to, Permission::Cluster(Operation::Alter)).await;
+    }
+    let mut differences = Differences::default();
+    // The import itself reports the results and the failures.
+    let mut unreported = Outcome::default();
+    copy_access_control(preview, &mut differences, &mut unreported).await;
+    if preview.wants(Kind::Groups) {
+        drop(entity_settings::copy_group_configs(preview, &mut differences, &mut unreported).await);
+    }
+    differences.review(preview, topics::has_copies(preview, chosen).await?, &mut plan).await?;
+    Ok(plan)
+}
+
+async fn copy_access_control(import: &Import<'_>, differences: &mut Differences, outcome: &mut Outcome) {
     // Broker settings go first, because topics inherit their defaults from them.
     if import.wants(Kind::Brokers)
-        && let Err(failure) = brokers::copy(import, outcome).await
+        && let Err(failure) = brokers::copy(import, differences, outcome).await
     {
         outcome.fail(failure);
     }
     if import.wants(Kind::Quotas)
-        && let Err(failure) = access_control::copy_quotas(import, outcome).await
+        && let Err(failure) = access_control::copy_quotas(import, differences, outcome).await
     {
         outcome.fail(failure);
     }
     if import.wants(Kind::ClientMetrics)
-        && let Err(failure) = entity_settings::copy_client_metrics(import, outcome).await
+        && let Err(failure) = entity_settings::copy_client_metrics(import, differences, outcome).await
     {
         outcome.fail(failure);
     }
     if import.wants(Kind::Acls)
-        && let Err(failure) = access_control::copy_acls(import, outcome).await
+        && let Err(failure) = access_control::copy_acls(import, differences, outcome).await
     {
         outcome.fail(failure);
     }
@@ -216,17 +270,16 @@ async fn copy(
     if import.wants(Kind::Groups) {
         copy_group_settings(import, outcome).await;
     }
-    if !import.is_dry_run() {
-        for ((topic, index), offset) in copier.open_transactions().await {
-            let line = format!(
-                "{topic}-{index}: a transaction has been open since offset {offset}. The next run copies its commit \
-                 or abort marker; if it never ends, run {} after the last run",
-                model::shell::with_operand("ottla txn abort", topic, &import.args.common.same_cluster())
-            );
-            let item =
-                json!({ "kind": "open_transaction", "name": &**topic, "partition": index, "offset": offset });
-            outcome.done(&line, item);
-        }
+    for (Wanted { topic, partition, .. }, hidden) in copier.open_transactions(import.is_dry_run()).await {
+        let offset = hidden.start;
+        let line = format!(
+            "{topic}-{partition}: a transaction has been open since offset {offset}. The next run copies its commit \
+             or abort marker; if it never ends, run {} after the last run",
+            model::shell::with_operand("ottla txn abort", &topic, &import.args.common.same_cluster())
+        );
+        let item =
+            json!({ "kind": "open_transaction", "name": topic, "partition": partition, "offset": offset });
+        outcome.done(&line, item);
     }
     copier.failures.into_iter().for_each(|failure| outcome.fail(failure));
     if !is_whole {
@@ -260,9 +313,11 @@ async fn copy_groups(import: &Import<'_>, chosen: &[Topic], outcome: &mut Outcom
 }
 
 async fn copy_group_settings(import: &Import<'_>, outcome: &mut Outcome) {
-    if let Err(failure) = entity_settings::copy_group_configs(import, outcome).await {
+    let mut differences = Differences::default();
+    if let Err(failure) = entity_settings::copy_group_configs(import, &mut differences, outcome).await {
         outcome.fail(failure);
     }
+    differences.record(import, outcome).await;
 }
 
 /// Returns the highest offset that groups may have in each target partition.
@@ -365,6 +420,9 @@ fn report_topics(import: &Import<'_>, ready: &[PreparedTopic], copier: &Copier, 
             }
             (false, _) => format!("topic {}: {partitions}, {} records copied", topic.name, count(copied)),
         };
+        if let Some(replicas) = topic.fewer_replicas {
+            line.push_str(&format!("; this cluster allows only {}", plural(replicas, "replica")));
+        }
         if !topic.left_out.is_empty() {
             line.push_str(&format!("; settings not supported here: {}", topic.left_out.join(", ")));
         }

@@ -16,6 +16,7 @@ mod clients;
 mod cluster;
 mod config;
 mod controllers;
+mod copier;
 mod debug;
 mod doctor;
 mod feature;
@@ -54,6 +55,7 @@ use record_commands::{bench, consume, decoding, load, produce, sql};
 
 pub use common::{Common, Session};
 pub use connection::Connection;
+pub use plans::Plan;
 pub use query::time::parse_span;
 pub use restored::restored_brokers;
 pub use spellings::respell_command;

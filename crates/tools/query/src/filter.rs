@@ -13,8 +13,8 @@ mod token;
 
 use std::sync::Arc;
 
-use crate::expr::{Budget, Expr, Input, Names, Omissions, Path, Paths, Root, fault};
-use crate::{Bounds, Decoded};
+use crate::expr::{Budget, Expr, Input, Names, Omissions, Op, Part, Path, Paths, Root, fault};
+use crate::{Bounds, Decoded, Value};
 
 /// A condition that means the same as in SQL's `where`. A record for which it cannot be evaluated does not match, so
 /// callers must report [`Self::omitted`] and [`Self::unknown_field`]. Those include the records of the filter's clones.
@@ -42,6 +42,34 @@ impl Filter {
     pub fn is_true_within_limits<'a>(&self, record: impl Into<Decoded<'a>>) -> Option<bool> {
         let decoded = record.into();
         self.evaluate(decoded, Budget::new(decoded.record.size_bytes()))
+    }
+
+    /// Returns whether the filter may have matched the record that `tombstone` deletes, whose value and headers are unknown.
+    /// A test whether the whole value is null applies to the tombstone itself.
+    pub fn may_match_deleted_value<'a>(&self, tombstone: impl Into<Decoded<'a>>) -> bool {
+        let input = Input::of_record(tombstone.into(), &self.fields, &self.names, Budget::unlimited());
+        self.may_be(true, &self.condition, &input)
+    }
+
+    fn may_be<'a>(&self, result: bool, condition: &'a Expr, input: &Input<'a>) -> bool {
+        let is_unknown = |expr: &Expr| match expr {
+            Expr::Part(part) => {
+                matches!(part, Part::Value | Part::RawValue | Part::Headers | Part::Header(_))
+            }
+            Expr::Field(index) => self.fields.0[*index].root == Root::Value,
+            _ => false,
+        };
+        let is_null_test = matches!(condition, Expr::Call(Op::Same, operands)
+            if operands.iter().all(|it| matches!(it, Expr::Part(Part::Value) | Expr::Literal(Value::Null))));
+        match condition {
+            Expr::Call(Op::Not, operands) => operands.iter().all(|it| self.may_be(!result, it, input)),
+            Expr::Call(op @ (Op::And | Op::Or), operands) => {
+                let mut results = operands.iter().map(|it| self.may_be(result, it, input));
+                if (*op == Op::And) == result { results.all(|it| it) } else { results.any(|it| it) }
+            }
+            _ if !is_null_test && condition.any(&is_unknown) => true,
+            _ => condition.condition(input) == Ok(Some(result)),
+        }
     }
 
     fn evaluate(&self, decoded: Decoded<'_>, budget: Budget) -> Option<bool> {

@@ -6,18 +6,24 @@ use client::admin::governance::{self, Change, Overview};
 use client::admin::quotas::Entity;
 use client::admin::{acls, mirrors, quotas, users};
 use model::ErrorCode;
+use plans::Operation;
 use protocol::messages::create_acls::AclCreation;
 use protocol::messages::describe_client_quotas::EntryData;
-use security::acl::Permission;
+use security::acl::{PatternType, Permission, ResourceType};
 use security::scram::ScramMechanism;
 use serde_json::json;
 
-use super::Import;
+use super::history::Differences;
+use super::{Import, Kind};
 use crate::ui::{Failure, Outcome};
 use crate::words::plural;
 
 /// Creates the ACLs and role members that are missing in the target. Never deletes any.
-pub(super) async fn copy_acls(import: &Import<'_>, outcome: &mut Outcome) -> Result<(), Failure> {
+pub(super) async fn copy_acls(
+    import: &Import<'_>,
+    differences: &mut Differences,
+    outcome: &mut Outcome,
+) -> Result<(), Failure> {
     let there = match acls::all(&import.from).await {
         // A cluster without an authorizer has no ACLs.
         Err(error) if error.code() == Some(ErrorCode::SecurityDisabled) => return Ok(()),
@@ -31,7 +37,8 @@ pub(super) async fn copy_acls(import: &Import<'_>, outcome: &mut Outcome) -> Res
         ..error.into()
     })?;
     let source = governance::all(&import.from).await?;
-    if let Some(role) = merged_role(&source, &there, &governance::all(&import.to).await?, &here) {
+    let target = governance::all(&import.to).await?;
+    if let Some(role) = merged_role(&source, &there, &target, &here) {
         let message = format!(
             "{} are not copied: role {role} differs between the clusters, and merging the two would widen access. \
              Make them equal, or use another name for one",
@@ -46,6 +53,10 @@ pub(super) async fn copy_acls(import: &Import<'_>, outcome: &mut Outcome) -> Res
     }
     // Roles come first, because a deny for a role has no effect without its members.
     for (role, members) in source.roles {
+        let known: BTreeSet<&String> = target.roles.get(&role).into_iter().flatten().collect();
+        for member in &members {
+            differences.note(Kind::Acls, format!("{member} in role {role}"), &member, known.get(member));
+        }
         let line = format!(
             "{} of role {role} {}",
             plural(members.len(), "member"),
@@ -62,7 +73,12 @@ pub(super) async fn copy_acls(import: &Import<'_>, outcome: &mut Outcome) -> Res
         outcome.done(&line, item);
     }
     let marks: BTreeSet<_> = here.iter().map(mark).collect();
-    let missing: Vec<AclCreation> = there.iter().filter(|acl| !marks.contains(&mark(acl))).cloned().collect();
+    let is_missing =
+        |acl: &&AclCreation| differences.note(Kind::Acls, describe(acl), &mark(acl), marks.get(&mark(acl)));
+    let missing: Vec<AclCreation> = there.iter().filter(is_missing).cloned().collect();
+    if !missing.is_empty() {
+        plans::Permission::Cluster(Operation::Alter).refusal(&import.to).await.map_or(Ok(()), Err)?;
+    }
     let known = there.len() - missing.len();
     let made = if import.is_dry_run() { missing.len() } else { create(import, missing, outcome).await? };
     let verb = if import.is_dry_run() { "would be copied" } else { "copied" };
@@ -125,6 +141,16 @@ async fn check_groups(
     Ok(())
 }
 
+/// Formats an ACL as `allow User:alice Read on Topic orders`.
+fn describe(acl: &AclCreation) -> String {
+    let permission = if is_deny(acl) { "deny" } else { "allow" };
+    let operation = Operation::from_code(acl.operation).map_or("?", Operation::title);
+    let kind = ResourceType::from_code(acl.resource_type).map_or("?", ResourceType::title);
+    let suffix = if acl.resource_pattern_type == PatternType::Prefixed.code() { "*" } else { "" };
+    let host = if *acl.host == *"*" { String::new() } else { format!(" from {}", acl.host) };
+    format!("{permission} {} {operation} on {kind} {}{suffix}{host}", acl.principal, acl.resource_name)
+}
+
 fn is_deny(acl: &AclCreation) -> bool {
     acl.permission_type == Permission::Deny.code()
 }
@@ -168,7 +194,11 @@ fn mark(acl: &AclCreation) -> (i8, &str, i8, &str, &str, i8, i8) {
 }
 
 /// Sets the quotas that differ between source and target.
-pub(super) async fn copy_quotas(import: &Import<'_>, outcome: &mut Outcome) -> Result<(), Failure> {
+pub(super) async fn copy_quotas(
+    import: &Import<'_>,
+    differences: &mut Differences,
+    outcome: &mut Outcome,
+) -> Result<(), Failure> {
     let here = quotas::describe(&import.to).await?;
     let here: BTreeMap<Entity, &EntryData> = here.iter().map(|known| (entity(known), known)).collect();
     for entry in quotas::describe(&import.from).await? {
@@ -176,7 +206,12 @@ pub(super) async fn copy_quotas(import: &Import<'_>, outcome: &mut Outcome) -> R
         let known = here.get(&of);
         let known =
             |key: &str| known?.values.iter().find(|value| *value.key == *key).map(|value| value.value);
-        let values = entry.values.iter().filter(|value| known(&value.key) != Some(value.value));
+        let names = of.iter().map(|(kind, name)| format!("{kind} {}", name.as_deref().unwrap_or("default")));
+        let names = names.collect::<Vec<_>>().join(", ");
+        let values = entry.values.iter().filter(|value| {
+            let name = format!("quota {}={} of {names}", value.key, value.value);
+            differences.note(Kind::Quotas, name, &value.value, known(&value.key).as_ref())
+        });
         let values: Vec<(String, Option<f64>)> =
             values.map(|value| (value.key.to_string(), Some(value.value))).collect();
         if values.is_empty() {
@@ -186,8 +221,6 @@ pub(super) async fn copy_quotas(import: &Import<'_>, outcome: &mut Outcome) -> R
             outcome.fail(error);
             continue;
         }
-        let names = of.iter().map(|(kind, name)| format!("{kind} {}", name.as_deref().unwrap_or("default")));
-        let names = names.collect::<Vec<_>>().join(", ");
         let text = values.iter().map(|(key, value)| format!("{key}={}", value.unwrap_or_default()));
         let text = text.collect::<Vec<_>>().join(", ");
         let verb = if import.is_dry_run() { "would get" } else { "has" };

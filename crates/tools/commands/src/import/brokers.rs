@@ -8,7 +8,8 @@ use model::ErrorCode;
 use protocol::messages::describe_configs::DescribeConfigsResourceResult;
 use serde_json::json;
 
-use super::Import;
+use super::history::Differences;
+use super::{Import, Kind};
 use crate::ui::{Failure, Outcome, escape};
 
 /// `config_source` of a dynamic per-broker setting, followed by that of a cluster-wide one.
@@ -16,23 +17,28 @@ const SOURCE_PER_BROKER: i8 = 2;
 const SOURCE_CLUSTER_WIDE: i8 = 3;
 
 /// Applies the settings that are missing or different in the target.
-pub(super) async fn copy(import: &Import<'_>, outcome: &mut Outcome) -> Result<(), Failure> {
+pub(super) async fn copy(
+    import: &Import<'_>,
+    differences: &mut Differences,
+    outcome: &mut Outcome,
+) -> Result<(), Failure> {
     let all = Resource::new(ResourceKind::Broker, "");
     let there = dynamic_settings(import, &all, SOURCE_CLUSTER_WIDE).await?;
     let (mut wanted, mut left_out): (Vec<_>, Vec<_>) = there.into_iter().partition(is_portable);
-    let known = configs::describe(&import.to, std::slice::from_ref(&all), false).await;
-    for (_, known) in known {
-        let known = of(&known?, SOURCE_CLUSTER_WIDE);
-        wanted.retain(|setting| !known.contains(setting));
+    let mut known = Vec::new();
+    for (_, found) in configs::describe(&import.to, std::slice::from_ref(&all), false).await {
+        known.extend(of(&found?, SOURCE_CLUSTER_WIDE));
     }
     left_out.extend(remove_rejected(import, &all, &mut wanted).await);
+    differences.retain_settings(Kind::Brokers, "all brokers", &mut wanted, &known);
     if !wanted.is_empty() {
-        let changes = [(all, wanted)];
-        for (_, altered) in configs::alter(&import.to, &changes, import.is_dry_run()).await {
-            altered?;
+        if import.is_dry_run() {
+            differences.losses = Box::pin(plans::config::plan(&import.to, &all, &wanted)).await?.plan.losses;
+        } else {
+            plans::config::apply(&import.to, &all, &wanted).await?;
         }
         let verb = if import.is_dry_run() { "would get" } else { "have" };
-        let values = described(&changes[0].1);
+        let values = described(&wanted);
         let line = format!("all brokers {verb} {}", values.join(", "));
         let item = json!({ "kind": "broker_settings", "values": values, "copied": !import.is_dry_run() });
         outcome.done(&escape(&line), item);
@@ -94,6 +100,7 @@ fn is_portable((name, _, value): &KeyChange) -> bool {
     let is_of_files = *name == keys::CONFIG_PROVIDERS;
     value.is_some()
         && !is_of_files
+        && *name != keys::OTTLA_RESTORED_BROKERS
         && keys::broker_key(name).is_some_and(|key| key.update == Update::ClusterWide && !key.is_sensitive())
 }
 

@@ -8,29 +8,43 @@ use model::ErrorCode;
 use protocol::messages::describe_configs::DescribeConfigsResourceResult;
 use serde_json::json;
 
-use super::Import;
+use super::history::Differences;
+use super::{Import, Kind};
 use crate::ui::{Failure, Outcome, escape};
 
 /// `config_source` of a client metrics setting, followed by that of a group setting.
 const SOURCE_CLIENT_METRICS: i8 = 7;
 const SOURCE_GROUP: i8 = 8;
 
-pub(super) async fn copy_group_configs(import: &Import<'_>, outcome: &mut Outcome) -> Result<(), Failure> {
+pub(super) async fn copy_group_configs(
+    import: &Import<'_>,
+    differences: &mut Differences,
+    outcome: &mut Outcome,
+) -> Result<(), Failure> {
     // Before Kafka 4.1 only existing groups can be listed. Later versions also list configured groups that do
     // not exist yet.
     let listed = groups::list(&import.from, &[]).await?;
     let listed = listed.iter().map(|group| Resource::new(ResourceKind::Group, &group.group_id));
     let mut resources: BTreeSet<Resource> = listed.collect();
     resources.extend(configs::list(&import.from, ResourceKind::Group).await?);
-    copy(import, resources.into_iter().collect(), outcome).await
+    copy(import, resources.into_iter().collect(), differences, outcome).await
 }
 
-pub(super) async fn copy_client_metrics(import: &Import<'_>, outcome: &mut Outcome) -> Result<(), Failure> {
-    copy(import, configs::list(&import.from, ResourceKind::ClientMetrics).await?, outcome).await
+pub(super) async fn copy_client_metrics(
+    import: &Import<'_>,
+    differences: &mut Differences,
+    outcome: &mut Outcome,
+) -> Result<(), Failure> {
+    copy(import, configs::list(&import.from, ResourceKind::ClientMetrics).await?, differences, outcome).await
 }
 
 /// Applies the settings that are missing or different in the target.
-async fn copy(import: &Import<'_>, resources: Vec<Resource>, outcome: &mut Outcome) -> Result<(), Failure> {
+async fn copy(
+    import: &Import<'_>,
+    resources: Vec<Resource>,
+    differences: &mut Differences,
+    outcome: &mut Outcome,
+) -> Result<(), Failure> {
     let mut wanted = BTreeMap::new();
     for (resource, found) in configs::describe(&import.from, &resources, false).await {
         match found {
@@ -49,7 +63,8 @@ async fn copy(import: &Import<'_>, resources: Vec<Resource>, outcome: &mut Outco
     for (resource, known) in configs::describe(&import.to, &resources, false).await {
         let known = known.map_or_default(|known| entity_overrides(&known));
         if let Some(set) = wanted.get_mut(&resource) {
-            set.retain(|setting| !known.contains(setting));
+            let kind = if resource.kind == ResourceKind::Group { Kind::Groups } else { Kind::ClientMetrics };
+            differences.retain_settings(kind, &resource.name, set, &known);
         }
     }
     wanted.retain(|_, set| !set.is_empty());

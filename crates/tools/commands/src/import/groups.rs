@@ -1,6 +1,6 @@
 //! Copies the committed offsets of groups.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use client::admin::Wait;
@@ -43,6 +43,10 @@ impl Groups {
             .await?
             .into_iter()
             .partition(|group| group.group_type.eq_ignore_ascii_case("share"));
+        // In a real run, the target itself refuses the offsets of these groups.
+        let in_target_now = if import.is_dry_run() { list(&import.to).await? } else { Vec::new() };
+        let active: BTreeSet<&str> =
+            in_target_now.iter().filter(|it| has_members(it)).map(|it| &*it.group_id).collect();
         for group in &share_groups {
             self.record(group, shares::copy(import, &group.group_id, ends).await);
         }
@@ -61,6 +65,12 @@ impl Groups {
             let here = groups::offsets_of_all(&import.to, &names, Wait::ForFailover).await;
             for ((group, offsets), here) in pending.iter().zip(here) {
                 let copied = match here {
+                    Ok(here)
+                        if active.contains(&*group.group_id)
+                            && offsets.iter().any(|it| should_commit(&here, it)) =>
+                    {
+                        Err(non_empty(&group.group_id))
+                    }
                     Ok(here) => commit_new(import, &group.group_id, offsets, &here).await,
                     Err(error) => Err(error.into()),
                 };
@@ -72,7 +82,7 @@ impl Groups {
 
     fn record(&mut self, group: &ListedGroup, copied: Result<usize, Failure>) {
         let name = group.group_id.to_string();
-        let has_members = !matches!(&*group.group_state, "Empty" | "Dead" | "");
+        let has_members = has_members(group);
         match copied {
             Ok(0) => {}
             Ok(partitions) => {
@@ -101,6 +111,16 @@ impl Groups {
         }
         self.failed.into_values().for_each(|failure| outcome.fail(failure));
     }
+}
+
+fn has_members(group: &ListedGroup) -> bool {
+    !matches!(&*group.group_state, "Empty" | "Dead" | "")
+}
+
+fn non_empty(group: &str) -> Failure {
+    let message = format!("group {group} has members in the target cluster, and keeps its own offsets");
+    Failure::new("NON_EMPTY_GROUP", message)
+        .with_hint("stop its members in the target cluster until the import has ended")
 }
 
 /// Lists the groups. A broker that has just failed stays in the metadata until it is fenced, so this waits for that.
@@ -141,12 +161,7 @@ async fn commit_new(
             outcome.map_err(|error| match error.code() {
                 Some(
                     ErrorCode::UnknownMemberId | ErrorCode::IllegalGeneration | ErrorCode::StaleMemberEpoch,
-                ) => {
-                    let message =
-                        format!("group {name} has members in the target cluster, and keeps its own offsets");
-                    Failure::new("NON_EMPTY_GROUP", message)
-                        .with_hint("stop its members in the target cluster until the import has ended")
-                }
+                ) => non_empty(name),
                 _ => error.into(),
             })?;
         }

@@ -49,6 +49,10 @@ impl Sources {
         Ok(Self(ids))
     }
 
+    pub(super) fn is_copy_of(&self, source: &Topic) -> bool {
+        self.0.get(&*source.name).is_some_and(|recorded| *recorded == source.id.to_string())
+    }
+
     /// Refuses a copy of another topic than `source`. Returns the id that is still to be recorded, if the copy has none.
     pub(super) fn check(&self, source: &Topic) -> Result<Option<Uuid>, Failure> {
         let Topic { name, id, .. } = source;

@@ -4,12 +4,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use client::admin::topics::{self, NewTopic};
-use client::copy::{BROKER_SPECIFIC_SETTINGS, Settings, TopicSettings, fit_to_replicas, is_retention};
+use client::copy::{Settings, TopicSettings, fit_to_replicas, is_retention};
 use client::{ClientError, Cluster, Topic, Topics};
-use model::{ErrorCode, Uuid};
+use model::{ErrorCode, Uuid, clamp};
+use plans::{Operation, Permission};
 
 use super::Import;
 use super::identity::{self, SOURCE_ID, Sources};
+use super::schemas::Registries;
+use crate::copier::new_topic::{Blueprint, assignments, replica_count};
 use crate::ui::Failure;
 
 /// An internal topic that, unlike the others, Kafka does not flag as internal.
@@ -22,6 +25,8 @@ pub(super) struct PreparedTopic {
     pub(super) partitions: i32,
     /// Whether the topic was created, or would be in a dry run.
     pub(super) is_new: bool,
+    /// The replica count of a new topic, if the target does not allow the source's.
+    pub(super) fewer_replicas: Option<usize>,
     /// Settings that the target does not support.
     pub(super) left_out: Vec<String>,
     /// Settings that the topic inherited in the old cluster and now has itself, because the defaults here are less safe.
@@ -37,22 +42,14 @@ pub(super) struct PreparedTopic {
 /// Returns the topics to copy.
 ///
 /// # Errors
-/// Fails if the source does not respond or is the same cluster as the target.
+/// Fails if the source does not respond.
 pub(super) async fn choose(import: &Import<'_>) -> Result<Vec<Topic>, Failure> {
     let there = import.from.metadata(Topics::All).await?;
-    let here = import.to.metadata(Topics::None).await?;
-    if there.cluster_id.is_some() && there.cluster_id == here.cluster_id {
-        let text = "source and target are the same cluster: --from names the old cluster, --brokers the Ottla cluster";
-        return Err(Failure::usage(text.to_owned()));
-    }
-    let patterns = &import.args.topics;
     let is_wanted = |topic: &Topic| {
-        !topic.is_internal
-            && *topic.name != *REMOTE_LOG_METADATA
-            && (patterns.is_empty() || patterns.iter().any(|pattern| pattern.is_match(&topic.name)))
+        !topic.is_internal && *topic.name != *REMOTE_LOG_METADATA && import.matches(&topic.name)
     };
     let chosen: Vec<Topic> = there.topics.into_iter().filter(is_wanted).collect();
-    if chosen.is_empty() && !patterns.is_empty() {
+    if chosen.is_empty() && !import.args.topics.is_empty() {
         let message = "no topic in the source cluster matches".to_owned();
         return Err(Failure::new(ErrorCode::UnknownTopicOrPartition.name(), message));
     }
@@ -70,14 +67,19 @@ pub(super) async fn prepare(
         describe(&import.to, chosen.iter().filter_map(|topic| here.topic(&topic.name))).await;
     let sources =
         Sources::read(&import.to, chosen.iter().filter_map(|topic| here.topic(&topic.name))).await?;
+    let registries = Registries::compare(import, &here).await?;
     let mut answers = Vec::with_capacity(chosen.len());
     for topic in chosen {
         let name = topic.name.to_string();
         import.from.pin_topic(&name, topic.id);
         let ready = async {
             let there = settings_there.remove(&name).transpose()?.unwrap_or_default();
+            for (cluster, operation) in [(&import.from, Operation::Read), (&import.to, Operation::Write)] {
+                Permission::Topic(operation, &name).refusal(cluster).await.map_or(Ok(()), Err)?;
+            }
+            Box::pin(registries.check(import, topic)).await?;
             let Some(known) = here.topic(&name) else {
-                return make(import, topic, here.brokers.len(), &there).await;
+                return create(import, topic, &there).await;
             };
             import.to.pin_topic(&name, known.id);
             let unrecorded_source = sources.check(topic)?;
@@ -121,9 +123,12 @@ async fn describe(
     TopicSettings::describe(cluster, &topics.map(|topic| &*topic.name).collect::<Vec<_>>()).await
 }
 
-/// Returns `key=value` for each setting.
-pub(super) fn assignments<'a>(settings: impl IntoIterator<Item = (&'a String, &'a String)>) -> Vec<String> {
-    settings.into_iter().map(|(key, value)| format!("{key}={value}")).collect()
+/// Returns whether an earlier import has copied one of the topics.
+pub(super) async fn has_copies(import: &Import<'_>, chosen: &[Topic]) -> Result<bool, ClientError> {
+    let here = import.to.metadata(Topics::All).await?;
+    let sources =
+        Sources::read(&import.to, chosen.iter().filter_map(|topic| here.topic(&topic.name))).await?;
+    Ok(chosen.iter().any(|topic| sources.is_copy_of(topic)))
 }
 
 /// Returns the topics that exist in the new cluster, without changing them.
@@ -142,10 +147,6 @@ pub(super) async fn known(
         Ok(PreparedTopic { name: there.name.to_string(), partitions, ..PreparedTopic::default() })
     });
     Ok(known.collect())
-}
-
-fn replica_count(topic: &Topic) -> usize {
-    topic.partitions.iter().map(|partition| partition.replicas.len()).max().unwrap_or(1)
 }
 
 async fn add_missing_partitions(
@@ -176,68 +177,36 @@ async fn add_missing_partitions(
 pub(super) const OTHER_TOPIC: &str =
     "the target topic is not a copy of the source topic: delete it, or leave it out with a pattern";
 
-async fn make(
+async fn create(
     import: &Import<'_>,
     there: &Topic,
-    brokers: usize,
     settings: &TopicSettings,
 ) -> Result<PreparedTopic, Failure> {
-    let replicas = i16::try_from(replica_count(there).clamp(1, brokers.max(1))).ok();
-    let partitions = i32::try_from(there.partitions.len()).unwrap_or(i32::MAX);
-    let (of_brokers, configs) = settings.own.clone().into_iter().partition(|(key, _)| {
-        BROKER_SPECIFIC_SETTINGS.contains(&key.as_str()) || key.starts_with(config::table::PREFIX)
-    });
-    let mut topic = NewTopic {
-        name: there.name.to_string(),
-        partitions: Some(partitions),
-        replicas: import.args.replication_factor.or(replicas),
-        configs,
+    let name = there.name.to_string();
+    let topic = NewTopic {
+        name: name.clone(),
+        replicas: import.args.replication_factor,
+        configs: Vec::from_iter((!there.id.is_zero()).then(|| (SOURCE_ID.to_owned(), there.id.to_string()))),
         ..NewTopic::default()
     };
-    let mut left_out: Vec<(String, String)> = of_brokers;
-    if !there.id.is_zero() {
-        topic.configs.push((SOURCE_ID.to_owned(), there.id.to_string()));
+    let mut blueprint = Blueprint::new(import.route, topic, there, settings).await?;
+    if import.is_dry_run() {
+        blueprint.validate(&import.to).await?;
+    } else {
+        blueprint.create(&import.to).await?;
     }
-    if is_refused(&import.to, &topic).await? {
-        left_out.extend(remove_rejected(&import.to, &mut topic).await?);
-        // Earlier releases of Ottla do not know the key.
-        left_out.retain(|(key, _)| key != SOURCE_ID);
-    }
-    let defaults = effective_settings(&import.to, &topic).await?;
-    let mut pinned =
-        if defaults.is_empty() { settings.inherited_and_compared() } else { settings.safer_than(&defaults) };
-    // A value that was just left out would be refused again.
-    pinned.retain(|key, _| !settings.own.contains_key(key));
-    let target_replicas = topic.replicas.and_then(|count| usize::try_from(count).ok()).unwrap_or(1);
-    fit_to_replicas(&mut pinned, replica_count(there), target_replicas);
-    topic.configs.extend(pinned.clone());
-    for (_, made) in topics::create(&import.to, std::slice::from_ref(&topic), import.is_dry_run()).await? {
-        made?;
-    }
-    if !import.is_dry_run() {
-        let created = import.to.await_topic(&topic.name).await?;
-        import.to.pin_topic(&topic.name, created.id);
-    }
-    let left_out = left_out.into_iter().map(|(key, value)| format!("{key}={value}")).collect();
+    // Earlier releases of Ottla do not know the key.
+    blueprint.left_out.remove(SOURCE_ID);
+    let is_reduced = import.args.replication_factor.is_none() && blueprint.replicas < replica_count(there);
     Ok(PreparedTopic {
-        name: topic.name,
-        partitions,
+        name,
+        partitions: clamp::count_i32(there.partitions.len()),
         is_new: true,
-        left_out,
-        pinned,
+        fewer_replicas: is_reduced.then_some(blueprint.replicas),
+        left_out: assignments(&blueprint.left_out),
+        pinned: blueprint.pinned,
         ..PreparedTopic::default()
     })
-}
-
-/// Returns all settings that `topic` would have if it were created in `cluster`; none if the user may not read them.
-async fn effective_settings(cluster: &Cluster, topic: &NewTopic) -> Result<Settings, ClientError> {
-    let mut settings = Settings::new();
-    for (_, validated) in topics::create(cluster, std::slice::from_ref(topic), true).await? {
-        let configs = validated?.configs.into_iter().flatten();
-        settings
-            .extend(configs.filter_map(|config| Some((config.name.to_string(), config.value?.to_string()))));
-    }
-    Ok(settings)
 }
 
 /// Refuses an existing topic whose inherited settings are less safe than the old cluster's. A value that is set on the topic itself is the
@@ -267,29 +236,4 @@ fn compare_settings(
     let (name, word, settings) = (&source.name, model::shell::quote(&source.name), settings.join(" "));
     let cluster = import.args.common.same_cluster();
     Err(Failure::new(code, format!("topic {name} {risk}: ottla config set topic:{word} {settings}{cluster}")))
-}
-
-/// Returns whether the target rejects one of the topic's settings as unknown or invalid.
-async fn is_refused(cluster: &Cluster, topic: &NewTopic) -> Result<bool, ClientError> {
-    let tried = topics::create(cluster, std::slice::from_ref(topic), true).await?;
-    Ok(tried.iter().any(|(_, outcome)| {
-        outcome.as_ref().is_err_and(|error| error.code() == Some(ErrorCode::InvalidConfig))
-    }))
-}
-
-/// Removes the rejected settings from the topic and returns them.
-async fn remove_rejected(
-    cluster: &Cluster,
-    topic: &mut NewTopic,
-) -> Result<Vec<(String, String)>, ClientError> {
-    let (mut kept, mut left_out) = (Vec::new(), Vec::new());
-    for setting in std::mem::take(&mut topic.configs) {
-        kept.push(setting);
-        let tried = NewTopic { configs: kept.clone(), ..topic.clone() };
-        if is_refused(cluster, &tried).await? {
-            left_out.extend(kept.pop());
-        }
-    }
-    topic.configs = kept;
-    Ok(left_out)
 }

@@ -1,15 +1,18 @@
 //! Checks on the start and end offsets that both clusters report.
 
 use std::collections::BTreeSet;
+use std::ops::Range;
 use std::sync::Arc;
+use std::time::Duration;
 
 use client::ClientError;
 use client::admin::offsets::{self, OffsetSpec, Wanted};
 use client::admin::topics;
+use record_commands::transactions::hidden_offsets;
 
 use super::super::copy_positions::Key;
 use super::super::identity::recreated;
-use super::Copier;
+use super::{Copied, Copier};
 
 impl Copier {
     /// Stops copying the topics that were deleted and recreated in either cluster.
@@ -47,16 +50,12 @@ impl Copier {
 
     /// Returns the offsets at which `read_committed` consumers of the target stall because a transaction is
     /// open in the source.
-    pub(in super::super) async fn open_transactions(&self) -> Vec<(&Key, i64)> {
-        let latest = |key: &Key| Wanted::new(&key.0, key.1, OffsetSpec::Latest);
-        let wanted: Vec<Wanted> = self.copy_positions.keys().map(latest).collect();
-        let listed = offsets::list(&self.to, &wanted, true).await.unwrap_or_default();
-        let stable = self.copy_positions.iter().zip(listed);
-        let open = stable.filter_map(|((key, known), (_, stable))| {
-            let stable = stable.ok()?.offset;
-            (stable < known.position.next && !self.failed.contains(&key.0)).then_some((key, stable))
+    pub(in super::super) async fn open_transactions(&self, is_dry_run: bool) -> Vec<(Wanted, Range<i64>)> {
+        let copied = self.copy_positions.iter().filter(|((topic, _), _)| !self.failed.contains(topic));
+        let ends = copied.map(|((topic, index), Copied { position, .. })| {
+            (&**topic, *index, if is_dry_run { position.end } else { position.next })
         });
-        open.collect()
+        hidden_offsets(if is_dry_run { &self.from } else { &self.to }, ends, Duration::ZERO).await
     }
 
     /// Like [`Copier::is_caught_up`], but first refreshes the source's end offsets.
