@@ -15,6 +15,12 @@ fn sign_on_works_on_any_broker_and_ends_with_the_account() {
 }
 
 #[test]
+#[ignore = "tier 2: needs chromium, python"]
+fn sign_on_in_a_browser_returns_to_its_page_and_ends_with_the_account() {
+    Tool::teams("sign_on_in_browser").succeeds();
+}
+
+#[test]
 #[ignore = "tier 2: needs python"]
 fn sign_on_works_with_a_mock_of_each_hosted_provider() {
     Tool::teams("hosted").succeeds();

@@ -137,6 +137,29 @@ impl Browser {
         self.call_devtools("Input.insertText", &json!({ "text": text }));
     }
 
+    /// Double-clicks the element that a selector finds. The second click hits whatever is at that position by then.
+    pub fn double_click(&mut self, selector: &str) {
+        let center = self.run(&format!(
+            "{{ const element = document.querySelector({});
+                element.scrollIntoView({{ block: 'center' }});
+                const box = element.getBoundingClientRect();
+                [box.x + box.width / 2, box.y + box.height / 2] }}",
+            json!(selector)
+        ));
+        for count in [1, 2] {
+            for kind in ["mousePressed", "mouseReleased"] {
+                let event = json!({ "type": kind, "x": center[0], "y": center[1], "button": "left", "clickCount": count });
+                self.call_devtools("Input.dispatchMouseEvent", &event);
+            }
+            std::thread::sleep(PAUSE);
+        }
+    }
+
+    /// Sets the time zone, such as `Europe/Berlin`.
+    pub fn set_time_zone(&mut self, zone: &str) {
+        self.call_devtools("Emulation.setTimezoneOverride", &json!({ "timezoneId": zone }));
+    }
+
     /// Returns the browser console's errors and warnings, and the rejected requests, since the last call.
     pub fn console_errors(&mut self) -> Vec<String> {
         // A round trip ensures that pending events have arrived.

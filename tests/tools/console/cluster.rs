@@ -14,7 +14,7 @@ use super::http::Console;
 use super::{PAGES, PAGES_OF_TOPIC, moves};
 
 /// Starts three nodes, and returns the console of the first.
-fn start() -> (Cluster, Console) {
+pub(super) fn start() -> (Cluster, Console) {
     let port = free_ports(1);
     // Each node has a loopback address of its own.
     let listener = format!("ottla.console.listener=127.0.0.{{id}}:{port}");

@@ -5,11 +5,10 @@ use std::io::Read as _;
 use client::partitioning::Partitioner;
 use serde_json::{Value, json};
 use tests::broker_process::BrokerProcess;
-use tests::browser::Browser;
 
-use super::browser::{DRAWN, SIZES};
 use super::http::Console;
 use super::search::{export, load, orders, run};
+use super::visit::Visit;
 use super::{SCRIPT, start};
 
 /// JSON that a parser would change.
@@ -147,63 +146,12 @@ fn writes_follow_the_topic_s_keys_and_spare_protected_topics() {
     }
 }
 
-/// A browser on the console's pages.
-struct Visit {
-    browser: Browser,
-    url: String,
-}
-
-impl Visit {
-    fn open(&mut self, page: &str) {
-        self.browser.open("about:blank");
-        self.browser.open(&format!("{}/topics/{page}", self.url));
-        self.browser.wait_for(DRAWN);
-    }
-
-    fn click(&mut self, selector: &str) {
-        let element = format!("document.querySelector({})", json!(selector));
-        self.browser.wait_for(&element);
-        self.browser.run(&format!("{element}.click()"));
-    }
-
-    fn choose(&mut self, selector: &str, value: &str) {
-        let choose = format!(
-            "select.value = '{value}'; select.dispatchEvent(new Event('change', {{ bubbles: true }}))"
-        );
-        self.browser
-            .run(&format!("{{ const select = document.querySelector({}); {choose} }}", json!(selector)));
-    }
-
-    /// Waits until an element shows the words.
-    fn sees(&mut self, selector: &str, words: &str) {
-        self.browser.wait_for(&format!(
-            "document.querySelector({}).innerText.includes({})",
-            json!(selector),
-            json!(words)
-        ));
-    }
-
-    fn check_layout(&mut self, name: &str) {
-        for (size, width, height) in SIZES {
-            for (is_dark, shade) in [(false, "light"), (true, "dark")] {
-                self.browser.set_viewport(width, height, is_dark);
-                assert_eq!(
-                    self.browser.run("document.documentElement.scrollWidth <= innerWidth"),
-                    true,
-                    "{name} {size}"
-                );
-                self.browser.screenshot_if_requested(&format!("{name}-{size}-{shade}"));
-            }
-        }
-    }
-}
-
 #[test]
 #[ignore = "tier 2: needs chromium"]
 fn messages_are_searched_inspected_exported_and_resent_in_a_browser() {
     let (broker, console) = orders(1200);
     load_odd(&broker, &console);
-    let mut visit = Visit { browser: Browser::start(), url: console.url() };
+    let mut visit = Visit::start(console.url());
     // Simulate a page without TLS. Downloads are recorded instead of saved.
     visit.browser.add_init_script(
         "delete Navigator.prototype.clipboard;
@@ -217,7 +165,7 @@ fn messages_are_searched_inspected_exported_and_resent_in_a_browser() {
     );
     search_and_export(&mut visit, &console);
     inspect(&mut visit);
-    visit.open("odd/messages/0/0");
+    visit.open("/topics/odd/messages/0/0");
     visit.click(".resend");
     visit.sees("dialog", "a value of 3 bytes and 3 headers");
     visit.sees("dialog", "Value: ");
@@ -229,7 +177,7 @@ fn messages_are_searched_inspected_exported_and_resent_in_a_browser() {
 }
 
 fn search_and_export(visit: &mut Visit, console: &Console) {
-    visit.open("orders/messages");
+    visit.open("/topics/orders/messages");
     visit.choose("#language", "filter");
     visit.browser.type_into("#query", "value.status == 'Refund'");
     visit.click(".finder .main");
@@ -242,15 +190,15 @@ fn search_and_export(visit: &mut Visit, console: &Console) {
     visit.click(".messages summary");
     visit.check_layout("search");
 
-    visit.open("orders/messages?text=paid");
+    visit.open("/topics/orders/messages?text=paid");
     visit.sees(".progress", "1,188 matches. The newest 1,000 are listed");
-    visit.open("orders/messages?filter=value.n+%3D+1");
+    visit.open("/topics/orders/messages?filter=value.n+%3D+1");
     visit.sees(".notice", "invalid filter");
-    visit.open("orders/messages?sql=select+status,count(*),max(_time)+from+orders+group+by+1");
+    visit.open("/topics/orders/messages?sql=select+status,count(*),max(_time)+from+orders+group+by+1");
     visit.sees(".result", "1188");
     visit.check_layout("sql");
 
-    visit.open("orders/messages?text=later");
+    visit.open("/topics/orders/messages?text=later");
     visit.sees("main", "No message matches");
     visit.click("#live");
     visit.sees(".live", "Waiting for messages");
@@ -268,7 +216,7 @@ fn search_and_export(visit: &mut Visit, console: &Console) {
 }
 
 fn inspect(visit: &mut Visit) {
-    visit.open("odd/messages?from=oldest");
+    visit.open("/topics/odd/messages?from=oldest");
     for words in ["integer 42", "float 24.25", "uuid 123e4567-e89b-12d3-a456-426614174000", "hex ff fe fd"] {
         visit.sees(".messages", words);
     }
@@ -292,7 +240,7 @@ fn inspect(visit: &mut Visit) {
     visit.choose(".encodings select", "hex");
     visit.sees(".messages", "hex 00 00 00 2a");
 
-    visit.open("odd/messages/0/3");
+    visit.open("/topics/odd/messages/0/3");
     visit.click(".fold[aria-expanded=false]");
     assert_eq!(visit.browser.run("document.querySelectorAll('.fold').length < 50"), true);
 }

@@ -70,7 +70,7 @@ impl Drop for Proxy {
 #[test]
 #[ignore = "tier 2: needs chromium, nginx, openssl"]
 fn users_log_in_read_and_write_through_a_tls_proxy() {
-    let broker = BrokerProcess::start(&[&[ON][..], &LOGINS].concat());
+    let mut broker = BrokerProcess::start(&[&[ON][..], &LOGINS].concat());
     let address = broker.console_address().expect("a console");
     let mut console = Console::at(address);
     console.log_in("admin", "admin-secret");
@@ -99,6 +99,14 @@ fn users_log_in_read_and_write_through_a_tls_proxy() {
     browser.type_into("#value", "second");
     browser.run("document.querySelector('form button.main').click()");
     browser.wait_for("document.querySelector('#feedback').textContent.includes('at offset 1')");
+
+    // The proxy's own error page does not say whether the broker has received the request.
+    broker.kill();
+    browser.type_into("#value", "third");
+    browser.run("document.querySelector('form button.main').click()");
+    browser.wait_for(
+        "/may have been written.*status 502/s.test(document.querySelector('#feedback').textContent)",
+    );
 }
 
 /// Without TLS, browsers send only the origin and not whether the request is same-site.

@@ -73,6 +73,30 @@ fn backlog_of_any_group_is_shown_until_its_records_are_deleted() {
 }
 
 #[test]
+fn a_finding_about_a_queue_links_to_a_page_that_has_it() {
+    let (broker, console) = super::start();
+    broker.ottla(&["config", "set", "group:packers", "share.auto.offset.reset=earliest"]).succeeds();
+    broker.ottla(&["topic", "create", "jobs", "--partitions", "1"]).succeeds();
+    broker.ottla(&["produce", "jobs"]).stdin("job\n").succeeds();
+    broker.ottla(&["consume", "jobs", "--share-group", "packers", "-n", "1", "--ack", "reject"]).succeeds();
+    let is_discarded = |finding: &&Value| finding["check"] == "KafkaJobsDiscarded";
+    let on_overview = || {
+        let overview = console.get("/");
+        let mut causes =
+            overview["problems"].as_array().unwrap().iter().flat_map(|it| it["causes"].as_array().unwrap());
+        causes.find(is_discarded).cloned()
+    };
+    wait::until("the overview links to the group", || {
+        on_overview().is_some_and(|it| it["group"] == "packers")
+    });
+    let page = console.get("/groups/packers");
+    assert!(page["findings"].as_array().unwrap().iter().any(|it| is_discarded(&it)), "{page}");
+
+    broker.ottla(&["share", "delete", "packers", "--yes"]).succeeds();
+    assert!(on_overview().is_none_or(|it| it["group"].is_null() && it["page"].is_null()));
+}
+
+#[test]
 fn age_of_a_queue_is_that_of_its_oldest_unfinished_job() {
     let (broker, console) = super::start();
     broker.ottla(&["config", "set", "group:packers", "share.auto.offset.reset=earliest"]).succeeds();

@@ -195,8 +195,10 @@ fn pages_render_decoded_records_and_diffs_as_text() {
         assert!(text.contains(expected), "{page}: {text}");
         assert_eq!(browser.run("document.querySelectorAll('main script').length"), 0, "{page}");
     }
+    assert!(browser.text().contains("BACKWARD, which this subject inherits"));
     browser.run("document.querySelector('[name=level]').value = 'FULL'; document.querySelector('button.main').click()");
     browser.wait_for("document.querySelector('.feedback').textContent.includes('now FULL')");
+    browser.wait_for("['FULL, which is set for this subject', 'compatible (FULL)'].every((words) => document.body.innerText.includes(words))");
     assert_eq!(console.get("/schemas/orders-value")["compatibility"], "FULL");
     assert_eq!(browser.console_errors(), Vec::<String>::new());
 }

@@ -153,7 +153,14 @@ fn failed(code: ErrorCode, text: Option<&str>, what: &str) -> Failure {
     // Kafka's default messages for denials, such as "Topic authorization failed.", add nothing to the code.
     let is_telling =
         |text: &&str| !text.is_empty() && !text.to_lowercase().ends_with("authorization failed.");
-    let text = text.filter(is_telling).map_or_else(|| describe_error(code), ToOwned::to_owned);
+    let text = match text.filter(is_telling) {
+        // The message names only a request and its permission.
+        Some(text) if code == ErrorCode::ClusterAuthorizationFailed => {
+            format!("{}. {text}", describe_error(code))
+        }
+        Some(text) => text.to_owned(),
+        None => describe_error(code),
+    };
     let may_be_applied = matches!(
         code,
         ErrorCode::RequestTimedOut
@@ -185,6 +192,7 @@ pub(crate) fn describe_error(code: ErrorCode) -> String {
         ErrorCode::RequestTimedOut => "the request timed out",
         ErrorCode::MessageTooLarge => "the record is larger than the topic's max.message.bytes",
         ErrorCode::InvalidRecord => "the topic does not accept this record",
+        ErrorCode::OffsetNotAvailable => "not available at the moment; remote storage may be slow or down",
         ErrorCode::OffsetOutOfRange => "the records have been deleted",
         ErrorCode::KafkaStorageError => "its log directory is offline",
         _ => return code.name().to_owned(),
