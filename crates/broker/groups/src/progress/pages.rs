@@ -85,7 +85,9 @@ impl Groups {
 fn restrict(group: &mut Group, is_listing: bool, may_see_topic: &dyn Fn(&str) -> bool) {
     let shown = group.partitions.iter().filter(|partition| !is_listing || partition.is_notable());
     let mut topics: HashSet<&str> = shown.map(|partition| &*partition.topic).collect();
+    let count = topics.len();
     topics.retain(|topic| may_see_topic(topic));
+    group.has_hidden_topics = topics.len() < count;
     let topics: HashSet<String> = topics.into_iter().map(str::to_owned).collect();
     group.partitions.retain(|partition| topics.contains(&partition.topic));
     group.partitions.truncate(PARTITIONS_MAX);

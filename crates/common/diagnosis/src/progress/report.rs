@@ -109,6 +109,8 @@ pub struct Group {
     pub last_departure: Option<(Departure, i64)>,
     /// The topics that it reads.
     pub topics: Vec<String>,
+    /// Whether the report omits partitions because the caller may not describe their topics.
+    pub has_hidden_topics: bool,
     /// The worst first.
     pub partitions: Vec<Partition>,
     /// `None` from release 0.4.

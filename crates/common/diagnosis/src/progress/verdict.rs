@@ -179,6 +179,7 @@ impl<'a> Verdicts<'a> {
                 .into_iter()
                 .cloned()
                 .collect(),
+            has_hidden_topics: false,
             partitions,
             ..Group::default()
         }

@@ -3,15 +3,16 @@
 //! Time lag is the age of the first record that the group has not committed. The time to catch up comes from two samples: the rate at
 //! which the group reads, less the rate at which records are written.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::time::Duration;
 
 use clap::Args;
-use client::ClientError;
 use client::admin::{Wait, groups};
 use client::lag::{Backlog, PartitionBacklog, PartitionLag, backlogs};
+use client::{ClientError, Topics};
 use diagnosis::progress::{Partition, State};
 use health::evidence::{States, add_progress, urgency};
+use model::ErrorCode;
 use serde_json::{Value, json};
 
 use crate::common::{Common, Session};
@@ -140,8 +141,60 @@ pub(super) async fn run(session: &Session, args: &LagArgs) -> Result<Outcome, Fa
         (false, Some(_)) => SAMPLED,
         (false, None) => COLUMNS,
     };
-    let outcome = Outcome::table(columns, items).unhealthy_if(is_late);
+    let mut outcome = Outcome::table(columns, items).unhealthy_if(is_late);
+    if args.topic.is_none() {
+        report_hidden_topics(&mut outcome, args, &with_hidden_topics(session, &names, &states).await?);
+    }
     Ok(failures.into_iter().fold(outcome, Outcome::failed))
+}
+
+/// Returns the groups that read topics which the user may not describe. Brokers omit the offsets of such topics without an error.
+async fn with_hidden_topics<'a>(
+    session: &Session,
+    names: &[&'a str],
+    states: &States,
+) -> Result<Vec<&'a str>, ClientError> {
+    let mut found: Vec<&str> =
+        names.iter().copied().filter(|name| states.has_hidden_topics(name) == Some(true)).collect();
+    // Without a report, as from Apache Kafka, only the members reveal the topics.
+    let unreported: Vec<&str> =
+        names.iter().copied().filter(|name| states.has_hidden_topics(name).is_none()).collect();
+    let described = groups::describe(&session.cluster, &unreported).await;
+    let topics_of = |group: &'_ groups::GroupDescription| -> HashSet<String> {
+        group.members.iter().flat_map(|member| &member.topics).cloned().collect()
+    };
+    let read: HashSet<String> =
+        described.iter().filter_map(|(_, group)| group.as_ref().ok()).flat_map(topics_of).collect();
+    let read: Vec<&str> = read.iter().map(String::as_str).collect();
+    let mut hidden = if read.is_empty() {
+        Vec::new()
+    } else {
+        session.cluster.metadata(Topics::Named(&read)).await?.topics
+    };
+    hidden.retain(|topic| topic.error == ErrorCode::TopicAuthorizationFailed);
+    let hidden: HashSet<String> = hidden.iter().map(|topic| topic.name.to_string()).collect();
+    for (name, (_, group)) in unreported.into_iter().zip(described) {
+        let is_denied = |error: ClientError| error.code() == Some(ErrorCode::TopicAuthorizationFailed);
+        if group.map_or_else(is_denied, |group| !topics_of(&group).is_disjoint(&hidden)) {
+            found.push(name);
+        }
+    }
+    Ok(found)
+}
+
+/// A limit on an unknown lag must not pass.
+fn report_hidden_topics(outcome: &mut Outcome, args: &LagArgs, groups: &[&str]) {
+    for group in groups {
+        let message = format!("the lag of group {group} omits topics that you may not describe");
+        if args.max_lag.is_some() || args.max_time.is_some() {
+            let failure = Failure::new(ErrorCode::TopicAuthorizationFailed.name(), message);
+            outcome.fail(
+                failure.with_hint("ask for the Describe permission on them, or check one topic with --topic"),
+            );
+        } else {
+            outcome.note(&format!("warning: {message}"));
+        }
+    }
 }
 
 async fn measure(session: &Session, names: &[&str], args: &LagArgs) -> Vec<Result<Backlog, ClientError>> {

@@ -109,15 +109,16 @@ pub struct States(HashMap<String, Indexed>);
 struct Indexed {
     partitions: BTreeMap<(String, i32), Partition>,
     timeline: Option<Timeline>,
+    has_hidden_topics: bool,
 }
 
 impl States {
     #[must_use]
     pub fn new(groups: Vec<Group>) -> Self {
-        let index = |Group { id, partitions, timeline, .. }| {
+        let index = |Group { id, partitions, timeline, has_hidden_topics, .. }| {
             let partitions =
                 partitions.into_iter().map(|it| ((it.topic.clone(), it.partition), it)).collect();
-            (id, Indexed { partitions, timeline })
+            (id, Indexed { partitions, timeline, has_hidden_topics })
         };
         Self(groups.into_iter().map(index).collect())
     }
@@ -129,6 +130,12 @@ impl States {
 
     pub fn of_group(&self, group: &str) -> impl Iterator<Item = &Partition> + use<'_> {
         self.0.get(group).into_iter().flat_map(|it| it.partitions.values())
+    }
+
+    /// Returns whether the group reads topics that the caller may not describe, or `None` if its coordinator has not reported.
+    #[must_use]
+    pub fn has_hidden_topics(&self, group: &str) -> Option<bool> {
+        Some(self.0.get(group)?.has_hidden_topics)
     }
 
     #[must_use]
