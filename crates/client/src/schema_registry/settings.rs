@@ -21,13 +21,20 @@ impl SchemaRegistry {
         config_of(self.effective_setting("config", subject).await?)
     }
 
-    /// Merges members, such as `compatibility` and `normalize`, into the scope's configuration.
+    /// Merges members, such as `compatibility` and `normalize`, into the scope's configuration, and leaves the others in effect.
+    ///
+    /// A registry replaces the inherited configuration as a whole once a scope has its own, so the first change copies it.
     pub async fn set_config(
         &self,
         subject: Option<&str>,
         members: Map<String, Value>,
     ) -> Result<(), RegistryError> {
-        self.call("PUT", &path("config", subject)?, Some(&members.into())).await.map(drop)
+        // A registry does not say whether the default context has its own configuration.
+        let inherits = subject.is_none() || self.own_config(subject).await?.is_none();
+        let mut merged = if inherits { self.effective_config(subject).await? } else { Map::new() };
+        merged.remove("alias");
+        merged.extend(members);
+        self.call("PUT", &path("config", subject)?, Some(&merged.into())).await.map(drop)
     }
 
     /// Removes the scope's own configuration.

@@ -4,6 +4,7 @@ mod delete;
 mod diff;
 mod file;
 mod messages;
+mod plan;
 mod read;
 mod register;
 mod settings;
@@ -32,7 +33,7 @@ pub(crate) enum SchemaVerb {
     Register(register::RegisterArgs),
     /// Check whether a subject would accept a schema
     #[command(
-        after_help = "Examples:\n  ottla schema check orders-value order.avsc\n  ottla schema check orders-value order.avsc --deny-warnings -o json\n\nExit codes: 0 compatible, 3 incompatible, 1 the check failed (such as for an invalid schema), 2 usage error."
+        after_help = "Examples:\n  ottla schema check orders-value order.avsc\n  ottla schema check orders-value order.avsc --deny-warnings -o json\n\nExit codes: 0 compatible, 3 incompatible or misreading old records, 1 the check failed (such as for an invalid schema), 2 usage error."
     )]
     Check(register::CheckArgs),
     /// Show the differences between two versions, or between a version and a file

@@ -1,10 +1,14 @@
 //! `ottla schema delete`
 
+use std::collections::BTreeSet;
+
 use clap::Args;
 use client::SchemaRegistry;
 use client::schema_registry::{RegistryError, Version};
+use plans::{Operation, Plan};
 use serde_json::json;
 
+use super::plan::require_writable;
 use crate::common::{Common, Session};
 use crate::registry::RegistryArgs;
 use crate::ui::{Failure, Outcome};
@@ -38,10 +42,13 @@ pub(super) async fn delete(session: &Session, args: &DeleteArgs) -> Result<Outco
             format!("{subject} ({} version{})", versions.len(), if versions.len() == 1 { "" } else { "s" });
         (versions, None, what)
     };
-    let is_confirmed = session.confirm_destructive(&match args.permanent {
-        true => format!("Permanently delete {what}? Records written with it may become unreadable."),
-        false => format!("Delete {what}?"),
-    })?;
+    require_writable(session, &registry, Operation::Delete, Some(subject)).await?;
+    require_unreferenced(&registry, subject, &versions).await?;
+    let mut plan = Plan::new(format!("{}delete {what}", if args.permanent { "permanently " } else { "" }));
+    if args.permanent {
+        plan.destroys("Records written with it may become unreadable.");
+    }
+    let is_confirmed = session.ask(&plan)?;
     let mut outcome = Outcome::default();
     let mut done = |verb: &str, is_permanent: bool| {
         let item = json!({ "subject": subject, "versions": versions, "deleted": is_confirmed, "permanent": is_permanent });
@@ -64,6 +71,33 @@ pub(super) async fn delete(session: &Session, args: &DeleteArgs) -> Result<Outco
         Ok(()) => outcome,
         Err(error) => outcome.failed(error),
     })
+}
+
+/// Fails if a schema that stays refers to one of `versions`. References that the user may not read are left to the registry.
+async fn require_unreferenced(
+    registry: &SchemaRegistry,
+    subject: &str,
+    versions: &[i32],
+) -> Result<(), Failure> {
+    let mut referrers = BTreeSet::new();
+    for version in versions {
+        match registry.referenced_by(subject, Version::Number(*version)).await {
+            Ok(ids) => referrers.extend(ids),
+            // It is soft-deleted.
+            Err(error) if error.status() == Some(404) => {}
+            Err(_) => return Ok(()),
+        }
+    }
+    for version in versions {
+        if !referrers.is_empty()
+            && let Some(id) = registry.version(subject, Version::Number(*version), true).await?.id
+        {
+            referrers.remove(&id);
+        }
+    }
+    let Some(id) = referrers.first() else { return Ok(()) };
+    Err(Failure::new("REFERENCE_EXISTS", format!("{subject} is referenced by the schema with id {id}"))
+        .with_hint("delete the schemas that refer to it first"))
 }
 
 async fn remove(

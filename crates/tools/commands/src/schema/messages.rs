@@ -3,11 +3,24 @@
 
 use crate::ui::escape;
 
+/// Kinds of change that a registry accepts, although readers then get wrong values or none.
+const MISREADINGS: [&str; 5] = [
+    "(DECIMAL_SCALE_CHANGED)",
+    "(TIME_UNIT_CHANGED)",
+    "(FIELD_RENUMBERED)",
+    "(ENUM_VALUE_RENUMBERED)",
+    "(RESERVED_NUMBER_REUSED)",
+];
+
 /// The messages of a check, sorted by kind.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct Findings {
     pub(super) differences: Vec<String>,
     pub(super) warnings: Vec<String>,
+}
+
+pub(super) fn is_misreading(warning: &str) -> bool {
+    MISREADINGS.iter().any(|kind| warning.contains(kind))
 }
 
 impl Findings {

@@ -5,10 +5,12 @@ use std::path::PathBuf;
 use clap::Args;
 use client::SchemaRegistry;
 use client::schema_registry::{Definition, RegistryError, Version};
+use plans::{Operation, Plan};
 use serde_json::{Value, json};
 
 use super::file::FileArgs;
-use super::messages::Findings;
+use super::messages::{Findings, is_misreading};
+use super::plan::{not_permitted, require_writable};
 use crate::common::{Common, Session};
 use crate::registry::RegistryArgs;
 use crate::ui::{Column, Failure, INCOMPATIBLE_SCHEMA, Outcome, col, escape, print_stderr};
@@ -54,7 +56,7 @@ pub(crate) struct CheckArgs {
     /// Compare with this version only [default: the versions that the compatibility level requires]
     #[arg(long)]
     version: Option<Version>,
-    /// Treat warnings, such as about a changed decimal scale, as incompatible
+    /// Treat all warnings, such as about a renamed Protobuf field, as incompatible
     #[arg(long)]
     deny_warnings: bool,
     #[command(flatten)]
@@ -103,6 +105,13 @@ pub(super) async fn check(session: &Session, args: &CheckArgs) -> Result<Outcome
     let mut item = proposal.verdict(true, &findings);
     item["new_subject"] = json!(is_new);
     let outcome = Outcome::table(CHECK_COLUMNS, vec![item]);
+    if !args.common.yes && findings.warnings.iter().any(|warning| is_misreading(warning)) {
+        let failure =
+            Failure::new(INCOMPATIBLE_SCHEMA, format!("with {file}, records of {subject} would be misread"));
+        return Ok(outcome
+            .text(findings.text())
+            .failed(failure.with_hint("if the change is intended, pass --yes")));
+    }
     if args.deny_warnings && !findings.warnings.is_empty() {
         let message =
             format!("{file} is compatible with {subject}, but has warnings and --deny-warnings is set");
@@ -135,15 +144,20 @@ pub(super) async fn register(session: &Session, args: &RegisterArgs) -> Result<O
         let line = format!("{subject} already has this schema{}", numbers(found.version, found.id));
         return Ok(report(line, item(found.version, found.id, found.guid.as_deref(), false, &[])));
     }
-    if args.common.dry_run {
-        let (is_compatible, findings) = match args.id {
-            Some(_) => (true, Findings::default()),
-            None => proposal.check(&registry, &schema, None).await?,
-        };
-        if !is_compatible {
-            return Ok(proposal.refusal(&findings));
-        }
-        warn(&findings);
+    require_mode(session, &registry, args).await?;
+    let (is_compatible, findings) = match args.id {
+        Some(_) => (true, Findings::default()),
+        None => proposal.check(&registry, &schema, None).await?,
+    };
+    if !is_compatible {
+        return Ok(proposal.refusal(&findings));
+    }
+    let (losses, warnings) = findings.warnings.iter().cloned().partition(|warning| is_misreading(warning));
+    if !session.approve(&Plan {
+        losses,
+        warnings,
+        ..Plan::new(format!("register the schema in {subject}"))
+    })? {
         return Ok(report(
             format!("would register {subject}"),
             item(args.version, args.id, None, false, &findings.warnings),
@@ -153,26 +167,38 @@ pub(super) async fn register(session: &Session, args: &RegisterArgs) -> Result<O
         Some(id) => registry.import(subject, &schema, normalize, id, args.version).await,
         None => registry.register(subject, &schema, normalize).await,
     };
-    // The refusal has all differences in one text, whereas a check lists them.
-    if registered.as_ref().is_err_and(|error| error.status() == Some(409))
-        && let Ok((false, findings)) = proposal.check(&registry, &schema, None).await
-    {
-        return Ok(proposal.refusal(&findings));
-    }
     let mut registered = registered?;
+    let checked = findings.warnings;
     let findings = Findings::new(true, &registered.warnings);
     if registered.version.is_none() {
         let found = registry.look_up(subject, &schema, normalize).await;
         registered.version = found.ok().flatten().and_then(|found| found.version);
     }
-    warn(&findings);
+    for warning in findings.warnings.iter().filter(|warning| !checked.contains(warning)) {
+        print_stderr(&format!("warning: {}", escape(warning)));
+    }
     let (version, id) = (registered.version, Some(registered.id));
     let line = format!("registered {subject}{}", numbers(version, id));
     Ok(report(line, item(version, id, registered.guid.as_deref(), true, &findings.warnings)))
 }
 
-fn warn(findings: &Findings) {
-    findings.warnings.iter().for_each(|warning| print_stderr(&format!("warning: {}", escape(warning))));
+/// Fails unless the user may register in the subject, and its mode fits `--id`.
+async fn require_mode(
+    session: &Session,
+    registry: &SchemaRegistry,
+    args: &RegisterArgs,
+) -> Result<(), Failure> {
+    let subject = &args.proposal.subject;
+    let mode = require_writable(session, registry, Operation::Write, Some(subject)).await?;
+    match (mode.as_deref(), args.id) {
+        (Some("IMPORT"), None) => Err(not_permitted(format!(
+            "{subject} is in IMPORT mode: pass --id, or set the mode to READWRITE"
+        ))),
+        (Some("READWRITE"), Some(_)) => {
+            Err(not_permitted(format!("{subject} is not in IMPORT mode: omit --id")))
+        }
+        _ => Ok(()),
+    }
 }
 
 fn numbers(version: Option<i32>, id: Option<i32>) -> String {

@@ -1,8 +1,11 @@
 //! `ottla schema config` and `mode`.
 
 use clap::Args;
+use client::SchemaRegistry;
+use plans::{Operation, Plan};
 use serde_json::{Map, Value, json};
 
+use super::plan::{not_permitted, require, require_writable, topic_of};
 use crate::common::{Common, Session};
 use crate::registry::RegistryArgs;
 use crate::ui::{Column, Failure, Outcome, col};
@@ -11,18 +14,10 @@ use crate::words::parse_assignment;
 const LEVELS: [&str; 7] =
     ["BACKWARD", "BACKWARD_TRANSITIVE", "FORWARD", "FORWARD_TRANSITIVE", "FULL", "FULL_TRANSITIVE", "NONE"];
 const MODES: [&str; 3] = ["READWRITE", "READONLY", "IMPORT"];
+const POLICIES: [&str; 2] = ["STRICT", "LENIENT"];
 const TEXT_KEYS: [&str; 4] = ["compatibility", "compatibilityPolicy", "compatibilityGroup", "alias"];
-/// Settings whose values are booleans or objects.
-const JSON_KEYS: [&str; 8] = [
-    "normalize",
-    "validateFields",
-    "validateNewSchemas",
-    "validateRules",
-    "defaultMetadata",
-    "overrideMetadata",
-    "defaultRuleSet",
-    "overrideRuleSet",
-];
+const FLAG_KEYS: [&str; 4] = ["normalize", "validateFields", "validateNewSchemas", "validateRules"];
+const OBJECT_KEYS: [&str; 4] = ["defaultMetadata", "overrideMetadata", "defaultRuleSet", "overrideRuleSet"];
 
 const CONFIG_COLUMNS: &[Column] = &[col("KEY", "key"), col("VALUE", "value"), col("SOURCE", "source")];
 const MODE_COLUMNS: &[Column] = &[col("MODE", "mode"), col("SOURCE", "source")];
@@ -68,16 +63,25 @@ pub(crate) struct ModeArgs {
 /// Refuses unknown keys, because a registry ignores them.
 fn parse_setting(text: &str) -> Result<(String, Value), String> {
     let (key, value) = parse_assignment(text)?;
-    let value = if TEXT_KEYS.contains(&&*key) {
-        Value::from(value)
-    } else if JSON_KEYS.contains(&&*key) {
-        serde_json::from_str(&value)
-            .map_err(|error| format!("{key} takes true, false or a JSON object: {error}"))?
-    } else {
-        return Err(format!(
-            "unknown setting {key}: expected {}",
-            [&TEXT_KEYS[..], &JSON_KEYS].concat().join(", ")
-        ));
+    let choice = |choices: &[&str]| {
+        let found = choices.iter().find(|choice| choice.eq_ignore_ascii_case(&value));
+        found.map(|choice| json!(choice)).ok_or_else(|| format!("{key} takes {}", choices.join(", ")))
+    };
+    // `null` removes a setting.
+    let json = |fits: fn(&Value) -> bool, form: &str| {
+        let parsed = serde_json::from_str::<Value>(&value).ok().filter(|it| it.is_null() || fits(it));
+        parsed.ok_or_else(|| format!("{key} takes {form}"))
+    };
+    let value = match &*key {
+        "compatibility" => choice(&LEVELS)?,
+        "compatibilityPolicy" => choice(&POLICIES)?,
+        name if TEXT_KEYS.contains(&name) => json!(value),
+        name if FLAG_KEYS.contains(&name) => json(Value::is_boolean, "true or false")?,
+        name if OBJECT_KEYS.contains(&name) => json(Value::is_object, "a JSON object")?,
+        _ => {
+            let known = [TEXT_KEYS, FLAG_KEYS, OBJECT_KEYS].concat();
+            return Err(format!("unknown setting {key}: expected {}", known.join(", ")));
+        }
     };
     Ok((key, value))
 }
@@ -87,13 +91,15 @@ pub(super) async fn config(session: &Session, args: &ConfigArgs) -> Result<Outco
     let level =
         args.compatibility.iter().map(|level| ("compatibility".to_owned(), level.to_uppercase().into()));
     let changes: Map<String, Value> = args.set.iter().cloned().chain(level).collect();
+    let resets = args.reset && registry.own_config(subject).await?.is_some();
+    if resets || !changes.is_empty() {
+        require_writable(session, &registry, Operation::AlterConfigs, subject).await?;
+    }
     if args.common.dry_run && (args.reset || !changes.is_empty()) {
         return Ok(planned(subject, "settings", (!args.reset).then(|| changes.into())));
     }
-    if args.reset {
-        if registry.own_config(subject).await?.is_some() {
-            registry.delete_config(subject).await?;
-        }
+    if resets {
+        registry.delete_config(subject).await?;
     } else if !changes.is_empty() {
         registry.set_config(subject, changes).await?;
     }
@@ -106,23 +112,44 @@ pub(super) async fn config(session: &Session, args: &ConfigArgs) -> Result<Outco
 pub(super) async fn mode(session: &Session, args: &ModeArgs) -> Result<Outcome, Failure> {
     let (registry, subject) = (args.registry.open(session)?, args.subject.as_deref());
     let wanted = args.set.as_deref().map(str::to_uppercase);
+    // Read first, so that a user who may not see the result changes nothing.
+    let resets = registry.own_mode(subject).await?.is_some() && args.reset;
+    if resets || wanted.is_some() {
+        // An import chooses ids, which the whole context shares.
+        let is_import = wanted.as_deref() == Some("IMPORT");
+        require(session, &registry, Operation::AlterConfigs, subject.filter(|_| !is_import)).await?;
+        if is_import && !args.force && registry.effective_mode(subject).await? != "IMPORT" {
+            session.approve(&plan_import(&registry, subject).await?)?;
+        }
+    }
     if args.common.dry_run && (args.reset || wanted.is_some()) {
         return Ok(planned(subject, "mode", wanted.map(Value::from)));
     }
     if let Some(mode) = wanted {
-        if mode == "IMPORT" && !args.force {
-            let scope = subject.unwrap_or("the registry");
-            session.confirm_destructive(&format!(
-                "Entering IMPORT mode removes the soft-deleted schemas of {scope} for good. Continue?"
-            ))?;
-        }
         registry.set_mode(subject, &mode, args.force).await?;
-    } else if args.reset && registry.own_mode(subject).await?.is_some() {
+    } else if resets {
         registry.delete_mode(subject).await?;
     }
     let source = source(subject, registry.own_mode(subject).await?.is_some());
     let mode = registry.effective_mode(subject).await?;
     Ok(Outcome::table(MODE_COLUMNS, vec![json!({ "subject": subject, "mode": mode, "source": source })]))
+}
+
+async fn plan_import(registry: &SchemaRegistry, scope: Option<&str>) -> Result<Plan, Failure> {
+    let is_inside = |subject: &String| match scope {
+        Some(context) if topic_of(scope).is_none() => {
+            subject.starts_with(&format!("{}:", context.trim_end_matches(':')))
+        }
+        Some(name) => subject == name,
+        None => !subject.starts_with(":."),
+    };
+    let scope = scope.unwrap_or("the registry");
+    if registry.subjects(false).await?.iter().any(is_inside) {
+        return Err(not_permitted(format!("{scope} has live versions: delete them first, or pass --force")));
+    }
+    let mut plan = Plan::new(format!("set the mode of {scope} to IMPORT"));
+    plan.destroys("Its soft-deleted schemas are removed for good.");
+    Ok(plan)
 }
 
 fn source(subject: Option<&str>, is_own: bool) -> &'static str {
@@ -148,6 +175,8 @@ fn planned(subject: Option<&str>, what: &str, value: Option<Value>) -> Outcome {
 fn setting_has_the_json_type_of_its_key() {
     assert_eq!(parse_setting("normalize=true").unwrap().1, json!(true));
     assert_eq!(parse_setting("alias=true").unwrap().1, json!("true"));
-    assert!(parse_setting("normalize=yes").is_err());
+    for text in ["normalize=yes", "normalize={}", "defaultMetadata=true", "compatibilityPolicy=LAX"] {
+        assert!(parse_setting(text).is_err(), "{text}");
+    }
     assert!(parse_setting("normalise=true").unwrap_err().contains("normalize"));
 }
