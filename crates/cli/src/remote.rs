@@ -17,7 +17,7 @@ use client::admin::deleted_topics;
 use client::admin::offsets::{self, OffsetSpec, Wanted};
 use client::text::plural;
 use client::{Reader, ReaderOptions, Topics};
-use commands::{Column, Common, Failure, Outcome, Session, col};
+use commands::{Column, Common, Failure, Outcome, Plan, Session, col};
 use model::{ErrorCode, Uuid};
 use serde_json::{Value, json};
 
@@ -109,13 +109,16 @@ async fn delete(session: &Session, topics: &[String]) -> Result<Outcome, Failure
     let Some(newest) = unknown.iter().flat_map(|it| &it.objects).map(|object| object.written.0).max() else {
         return Ok(outcome.text("no unknown objects\n".to_owned()));
     };
-    let prompt = format!(
-        "Permanently delete {} of {}? The newest was written {} minutes ago. If another cluster uses this store, they are its data.",
+    let mut plan = Plan::new(format!(
+        "permanently delete {} of {}",
         plural(unknown.iter().map(|it| it.objects.len()).sum(), "object"),
         plural(unknown.len(), "partition"),
+    ));
+    plan.destroys(format!(
+        "If another cluster uses this store, the objects are its data. The newest was written {} minutes ago.",
         client::now_ms().saturating_sub(newest).max(0) / 60_000,
-    );
-    let is_confirmed = session.confirm_destructive(&prompt)?;
+    ));
+    let is_confirmed = session.approve(&plan)?;
     let verb = if is_confirmed { "deleted" } else { "would delete" };
     for found in &unknown {
         if is_confirmed && let Err(error) = store.remove_objects(&found.objects).await {

@@ -93,13 +93,18 @@ fn delegation_token_authenticates_until_it_is_expired() {
     let job = fixture.home.path().join("job.properties");
     let job = job.to_str().unwrap();
     let create = ["token", "create", "--to", job, "--renewer", "User:scheduler", "--lifetime", "2h"];
+    let dry_run = [&create[..], &admin, &["--dry-run"]].concat();
+    fixture.stdout_of(&dry_run);
     let printed = fixture.stdout_of(&[&create[..], &admin].concat());
+    fixture.fails(&dry_run, 2);
     assert!(printed.contains("authenticates with token"), "{printed}");
     fixture.stdout_of(&["topic", "create", "orders", "--config", job]);
     let refused = fixture.fails(&["token", "create", "--config", job], 1);
     assert!(refused.stderr.contains("not by a token"), "{refused}");
+    fixture.fails(&["token", "create", "--config", job, "--dry-run"], 1);
 
     let (listed, _) = fixture.json(&[&["token", "list"][..], &admin].concat());
+    assert_eq!(listed["items"].as_array().unwrap().len(), 1);
     let token = &listed["items"][0];
     assert_eq!((&token["owner"], &token["renewers"][0]), (&"User:admin".into(), &"User:scheduler".into()));
     let id = token["token"].as_str().unwrap();

@@ -9,6 +9,7 @@ use std::time::Duration;
 use clap::builder::NonEmptyStringValueParser;
 use clap::{ArgGroup, Args, Subcommand};
 use client::admin::configs::{self, Change, Details, KeyChange, Resource, ResourceKind};
+use plans::Plan;
 use protocol::messages::describe_configs::DescribeConfigsResourceResult;
 use serde_json::{Value, json};
 
@@ -174,13 +175,18 @@ async fn delete(session: &Session, names: &[String]) -> Result<Outcome, Failure>
         return Ok(outcome);
     }
     let names: Vec<&str> = found.iter().map(|resource| &*resource.name).collect();
-    let prompt = format!("Delete {}: {}?", plural(names.len(), "subscription"), names.join(", "));
-    let is_confirmed = session.confirm_destructive(&prompt)?;
+    let mut plan = Plan::new(format!("delete {}", plural(names.len(), "subscription")));
+    plan.destroys(format!("Clients stop pushing the metrics of {}.", names.join(", ")));
     let unset: Vec<KeyChange> =
         [METRICS, INTERVAL_MS, MATCH].map(|key| (key.to_owned(), Change::Delete, None)).into();
     let changes: Vec<_> = found.into_iter().map(|resource| (resource, unset.clone())).collect();
+    let mut answers = configs::alter(&session.cluster, &changes, true).await;
+    let is_confirmed = answers.iter().any(|(_, answer)| answer.is_ok()) && session.approve(&plan)?;
+    if is_confirmed {
+        answers = configs::alter(&session.cluster, &changes, false).await;
+    }
     let verb = if is_confirmed { "deleted" } else { "would delete" };
-    for (Resource { name, .. }, deleted) in configs::alter(&session.cluster, &changes, !is_confirmed).await {
+    for (Resource { name, .. }, deleted) in answers {
         match deleted {
             Ok(()) => {
                 outcome.done(&format!("{verb} {name}"), json!({ "name": name, "deleted": is_confirmed }));

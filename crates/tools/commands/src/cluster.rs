@@ -154,13 +154,8 @@ async fn quorum(session: &Session) -> Result<Outcome, Failure> {
 }
 
 async fn features(session: &Session, set: Option<&(String, i16)>) -> Result<Outcome, Failure> {
-    if let Some((feature, level)) = set {
-        let is_dry_run = session.common.dry_run;
-        quorum::update_feature(&session.cluster, feature, *level, is_dry_run).await?;
-        let mut outcome = Outcome::default();
-        let verb = if is_dry_run { "could be set to" } else { "is at" };
-        outcome.done(&format!("{feature} {verb} {level}"), json!({ "feature": feature, "level": level }));
-        return Ok(outcome);
+    match set {
+        Some(level) => feature::raise(session, level).await,
+        None => feature::list(session).await,
     }
-    feature::list(session).await
 }

@@ -6,6 +6,8 @@ use clap::Args;
 use client::ClientError;
 use client::admin::quorum;
 use config::listeners::split_address;
+use model::ErrorCode;
+use plans::{Operation, Permission, Plan};
 use protocol::messages::add_raft_voter::{AddRaftVoterRequest, Listener};
 use protocol::messages::describe_quorum::{Node, ReplicaState, ResponsePartitionData};
 use protocol::messages::remove_raft_voter::RemoveRaftVoterRequest;
@@ -67,13 +69,14 @@ async fn add(session: &Session, args: &AddArgs) -> Result<Outcome, Failure> {
         });
     };
     let listener = listener(&nodes, args)?;
-    let proceed = match old {
-        Some(old) => session.confirm_destructive(&format!(
-            "Replace voter {id}, directory {}, with the controller that has directory {}?",
-            old.replica_directory_id, new.replica_directory_id
-        ))?,
-        None => !session.common.dry_run,
-    };
+    let mut plan =
+        Plan::new(format!("make controller {id} with directory {} a voter", new.replica_directory_id));
+    plan.require(&session.cluster, Permission::Cluster(Operation::Alter)).await;
+    if let Some(old) = old {
+        check_removal(&mut plan, &state, id);
+        plan.destroys(format!("Its earlier directory {} loses its vote.", old.replica_directory_id));
+    }
+    let proceed = session.approve(&plan)?;
     if proceed {
         if let Some(old) = old {
             remove_voter(session, old).await?;
@@ -125,8 +128,10 @@ async fn remove(session: &Session, id: i32) -> Result<Outcome, Failure> {
         return Err(failure.with_hint("`ottla cluster quorum` lists the voters"));
     };
     let remaining = state.current_voters.len() - 1;
-    let proceed = session
-        .confirm_destructive(&format!("Remove voter {id} from the metadata quorum, leaving {remaining}?"))?;
+    let mut plan = Plan::new(format!("remove voter {id} from the metadata quorum, leaving {remaining}"));
+    plan.require(&session.cluster, Permission::Cluster(Operation::Alter)).await;
+    check_removal(&mut plan, &state, id);
+    let proceed = session.ask(&plan)?;
     if proceed {
         remove_voter(session, voter).await?;
     }
@@ -134,6 +139,20 @@ async fn remove(session: &Session, id: i32) -> Result<Outcome, Failure> {
     let verb = if proceed { "is no longer" } else { "would no longer be" };
     outcome.done(&format!("controller {id} {verb} a voter"), json!({ "controller": id, "removed": proceed }));
     Ok(outcome)
+}
+
+/// Refuses the removal of a voter unless a majority of the others is running.
+fn check_removal(plan: &mut Plan, state: &ResponsePartitionData, id: i32) {
+    // The leader's own entry carries its current time, so our clock plays no part.
+    let now_ms = state.current_voters.iter().map(|voter| voter.last_fetch_timestamp).max().unwrap_or(-1);
+    let others = state.current_voters.iter().filter(|voter| voter.replica_id != id);
+    let (running, silent): (Vec<_>, Vec<_>) = others
+        .partition(|voter| now_ms.saturating_sub(voter.last_fetch_timestamp) <= health::VOTER_SILENCE_MAX_MS);
+    if running.len() <= silent.len() {
+        let fix = if silent.is_empty() { "add another one" } else { "start or remove those that are down" };
+        let message = format!("without voter {id}, no majority of the voters would be running: {fix} first");
+        plan.refuse(ErrorCode::InvalidRequest, message);
+    }
 }
 
 async fn remove_voter(session: &Session, voter: &ReplicaState) -> Result<(), ClientError> {
@@ -154,9 +173,27 @@ async fn describe_dynamic(session: &Session) -> Result<(ResponsePartitionData, V
     if quorum::is_static(&state) {
         let message = "the voters are set by controller.quorum.voters (kraft.version is 0)".to_owned();
         return Err(Failure::new("UNSUPPORTED_VERSION", message).with_hint(
-            "change that list on every controller and restart them one at a time, or first run `ottla cluster features --set \
+            "change that list on every controller and restart them one at a time, or first run `ottla feature upgrade \
              kraft.version=1`",
         ));
     }
     Ok((state, nodes))
+}
+
+#[test]
+fn a_voter_is_removed_only_if_a_majority_of_the_others_runs() {
+    let is_refused = |last_fetches: &[i64], id| {
+        let voter = |(replica_id, last_fetch_timestamp): (i32, &i64)| ReplicaState {
+            replica_id,
+            last_fetch_timestamp: *last_fetch_timestamp,
+            ..ReplicaState::default()
+        };
+        let current_voters = (1..).zip(last_fetches).map(voter).collect();
+        let mut plan = Plan::default();
+        check_removal(&mut plan, &ResponsePartitionData { current_voters, ..Default::default() }, id);
+        plan.refusal.is_some()
+    };
+    assert!(!is_refused(&[90_000, 89_000, -1], 3));
+    assert!(is_refused(&[90_000, 89_000, -1], 2));
+    assert!(is_refused(&[90_000], 1));
 }

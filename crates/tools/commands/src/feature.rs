@@ -6,7 +6,8 @@ use std::process::ExitCode;
 
 use clap::{Args, Subcommand};
 use client::admin::features::{self, Direction, Feature};
-use metadata::MetadataVersion;
+use metadata::{KRAFT_VERSION, METADATA_VERSION, MetadataVersion};
+use plans::Plan;
 use serde_json::json;
 
 use super::common::{Common, Session};
@@ -81,7 +82,7 @@ pub(crate) fn run(verb: FeatureVerb) -> ExitCode {
             ("feature disable", Direction::Downgrade, LevelArgs { levels, release: None, common })
         }
     };
-    args.common.clone().run(command, async |s| update(s, &args, direction).await)
+    args.common.clone().run(command, async |s| update(s, &args, direction, Session::ask).await)
 }
 
 const COLUMNS: &[Column] = &[
@@ -105,7 +106,18 @@ pub(crate) async fn list(session: &Session) -> Result<Outcome, Failure> {
     Ok(Outcome::table(COLUMNS, features::describe(&session.cluster).await?.iter().map(item).collect()))
 }
 
-async fn update(session: &Session, args: &LevelArgs, direction: Direction) -> Result<Outcome, Failure> {
+/// Raises one level for `ottla cluster features --set`, which asks only if that cannot be undone.
+pub(crate) async fn raise(session: &Session, level: &(String, i16)) -> Result<Outcome, Failure> {
+    let args = LevelArgs { levels: vec![level.clone()], release: None, common: session.common.clone() };
+    update(session, &args, Direction::Upgrade, Session::approve).await
+}
+
+async fn update(
+    session: &Session,
+    args: &LevelArgs,
+    direction: Direction,
+    approve: fn(&Session, &Plan) -> Result<bool, Failure>,
+) -> Result<Outcome, Failure> {
     let current = features::describe(&session.cluster).await?;
     let is_upgrade = direction == Direction::Upgrade;
     let planned = match args.release {
@@ -120,12 +132,13 @@ async fn update(session: &Session, args: &LevelArgs, direction: Direction) -> Re
         // Validate first, so that nobody confirms a change that is then refused.
         features::update(&session.cluster, &levels, direction, true).await?;
         let listed = changes.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
-        let prompt = if is_upgrade {
-            format!("Raise {listed}? This may not be reversible.")
-        } else {
-            format!("Lower {listed}?")
-        };
-        is_confirmed = session.confirm_destructive(&prompt)?;
+        let mut plan = Plan::new(format!("{} {listed}", if is_upgrade { "raise" } else { "lower" }));
+        for Change { feature, .. } in changes {
+            if is_upgrade && [METADATA_VERSION, KRAFT_VERSION].contains(&&**feature) {
+                plan.destroys(format!("The cluster may not be able to return to its present {feature}."));
+            }
+        }
+        is_confirmed = approve(session, &plan)?;
     }
     if is_confirmed {
         features::update(&session.cluster, &levels, direction, false).await?;

@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use clap::{Args, Subcommand};
 use client::admin::mirrors::{self, Action, Change, Connection, Verify};
+use plans::Plan;
 use serde_json::json;
 
 use super::common::{Common, Session};
@@ -180,19 +181,49 @@ async fn send(
     patterns: &[String],
     action: Action,
 ) -> Result<Vec<String>, Failure> {
-    let change = Change {
+    Ok(mirrors::change(&session.cluster, &change(session, mirror, patterns, action)).await?)
+}
+
+fn change(session: &Session, mirror: &str, patterns: &[String], action: Action) -> Change {
+    Change {
         mirror: mirror.to_owned(),
         action,
         patterns: patterns.to_vec(),
         dry_run: session.common.dry_run,
         allows_exposure: session.common.yes,
-    };
-    Ok(mirrors::change(&session.cluster, &change).await?)
+    }
+}
+
+/// Has the brokers check a change. Returns the topics that it concerns.
+async fn validate(session: &Session, change: &Change) -> Result<Vec<String>, Failure> {
+    Ok(mirrors::change(&session.cluster, &Change { dry_run: true, ..change.clone() }).await?)
+}
+
+/// Returns the plan for a change that moves records out of `topics`.
+fn realignment(verb: &str, topics: &[String]) -> Plan {
+    let mut plan = Plan::new(format!("{verb} {}", plural(topics.len(), "topic")));
+    plan.destroys("The topics follow the source, and the records that it lacks move to TOPIC.unmirrored.");
+    plan
 }
 
 impl TopicsArgs {
     async fn send(&self, session: &Session, action: Action) -> Result<Vec<String>, Failure> {
         send(session, &self.mirror, &self.patterns, action).await
+    }
+
+    /// Like [`Self::send`] for a change that destroys something. The brokers check it first, and `plan` gets the topics that it concerns.
+    async fn send_approved(
+        &self,
+        session: &Session,
+        action: Action,
+        plan: impl FnOnce(&[String]) -> Plan,
+    ) -> Result<Vec<String>, Failure> {
+        let change = change(session, &self.mirror, &self.patterns, action);
+        let topics = validate(session, &change).await?;
+        if topics.is_empty() || !session.approve(&plan(&topics))? {
+            return Ok(topics);
+        }
+        Ok(mirrors::change(&session.cluster, &change).await?)
     }
 }
 
@@ -243,13 +274,14 @@ async fn create(session: &Session, args: &CreateArgs) -> Result<Outcome, Failure
     let missing =
         || Failure::usage("specify the source with --from, --from-config or --from-profile".to_owned());
     let connection = args.connection()?.ok_or_else(missing)?;
-    if *failback {
-        session.confirm_destructive("Make this cluster's topics read-only, and move the records that the source lacks to TOPIC.unmirrored?")?;
-    }
     let settings: BTreeMap<_, _> = args.settings.iter().cloned().collect();
     let action =
         Action::Create { connection: connection.clone(), settings: settings.clone(), failback: *failback };
-    let topics = send(session, &args.mirror, &[], action).await?;
+    let change = change(session, &args.mirror, &[], action);
+    if *failback {
+        session.approve(&realignment("fail back", &validate(session, &change).await?))?;
+    }
+    let topics = mirrors::change(&session.cluster, &change).await?;
     let mut outcome = changed(session, &args.mirror, ("created", "create"), Some(&topics));
     let part = Verify::PlannedOmissions { mirror: args.mirror.clone(), connection, settings };
     verify::warn_of_omissions(&session.cluster, &part, &mut outcome).await;
@@ -287,17 +319,13 @@ async fn forward(
 }
 
 async fn revert(session: &Session, args: &TopicsArgs) -> Result<Outcome, Failure> {
-    session.confirm_destructive(
-        "Make the topics read-only copies again, and move the records that were written here to TOPIC.unmirrored?",
-    )?;
-    Ok(summary(args, &args.send(session, Action::Revert).await?, ("reverting", "revert")))
+    let topics = args.send_approved(session, Action::Revert, |topics| realignment("revert", topics)).await?;
+    Ok(summary(args, &topics, ("reverting", "revert")))
 }
 
 async fn resync(session: &Session, args: &TopicsArgs) -> Result<Outcome, Failure> {
-    session.confirm_destructive(
-        "Truncate the failed partitions, and move the records that the source lacks to TOPIC.unmirrored?",
-    )?;
-    Ok(summary(args, &args.send(session, Action::Resync).await?, ("resyncing", "resync")))
+    let topics = args.send_approved(session, Action::Resync, |topics| realignment("resync", topics)).await?;
+    Ok(summary(args, &topics, ("resyncing", "resync")))
 }
 
 async fn delete(session: &Session, mirror: &str) -> Result<Outcome, Failure> {

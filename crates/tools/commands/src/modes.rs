@@ -3,8 +3,8 @@
 use std::collections::HashSet;
 use std::time::Duration;
 
+use client::ClientError;
 use client::admin::balancing::{self, limit};
-use client::{ClientError, Metadata};
 use model::{BrokerId, ErrorCode};
 use protocol::balancing::{BalancingResponse, NodeProgress};
 use serde_json::{Value, json};
@@ -71,22 +71,6 @@ pub(crate) fn item_of(report: &BalancingResponse, id: BrokerId) -> Value {
 /// Returns a line that says why the controller cannot finish with a node.
 pub(crate) fn obstacle(node: &NodeProgress) -> Option<String> {
     Some(format!("broker {} is stuck: {}", node.node_id, escape(node.stuck.as_deref()?)))
-}
-
-/// Checks for a dry run what the controller would check: that the broker is registered, whether it runs or not.
-pub(crate) async fn check_registered(
-    session: &Session,
-    metadata: &Metadata,
-    id: BrokerId,
-) -> Result<(), Failure> {
-    if metadata.broker(id).is_some()
-        || health::fenced_brokers(&session.cluster).await?.iter().any(|broker| broker.broker_id == id.0)
-    {
-        return Ok(());
-    }
-    let message = format!("broker {id} is not registered");
-    Err(Failure::new(ErrorCode::BrokerIdNotRegistered.name(), message)
-        .with_hint("`ottla broker list` shows the brokers"))
 }
 
 /// The work that remains after a poll.

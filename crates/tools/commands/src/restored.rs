@@ -2,13 +2,11 @@
 
 use client::admin::configs::{self, Change, Resource, ResourceKind};
 use config::keys::OTTLA_RESTORED_BROKERS;
+use plans::Plan;
 use serde_json::json;
 
 use crate::common::Session;
 use crate::ui::{Failure, Outcome};
-
-const PROMPT: &str = "Let this cluster write to and delete from its stores, catalogs and mirror sources? If the cluster that it was \
-     copied from still runs, that destroys its data.";
 
 fn all_brokers() -> Resource {
     Resource::new(ResourceKind::Broker, "")
@@ -31,10 +29,19 @@ pub(crate) async fn confirm_original(session: &Session) -> Result<Outcome, Failu
         outcome.done("the cluster is not waiting to be confirmed", json!({ "confirmed": false }));
         return Ok(outcome);
     }
-    let is_confirmed = session.confirm_destructive(PROMPT)?;
-    let removal = vec![(OTTLA_RESTORED_BROKERS.to_string(), Change::Delete, None)];
-    let answers = configs::alter(&session.cluster, &[(all_brokers(), removal)], !is_confirmed).await;
-    answers.into_iter().try_for_each(|(_, answer)| answer)?;
+    let removal = [(all_brokers(), vec![(OTTLA_RESTORED_BROKERS.to_string(), Change::Delete, None)])];
+    let alter = async |is_dry_run| {
+        let answers = configs::alter(&session.cluster, &removal, is_dry_run).await;
+        answers.into_iter().try_for_each(|(_, answer)| answer)
+    };
+    alter(true).await?;
+    let mut plan =
+        Plan::new("let this cluster write to and delete from its stores, catalogs and mirror sources");
+    plan.destroys("If the cluster that this one was copied from still runs, its data is destroyed.");
+    let is_confirmed = session.approve(&plan)?;
+    if is_confirmed {
+        alter(false).await?;
+    }
     let verb = if is_confirmed { "confirmed" } else { "would confirm" };
     outcome.done(&format!("{verb} the cluster as the original"), json!({ "confirmed": is_confirmed }));
     Ok(outcome)

@@ -4,6 +4,7 @@ use std::process::ExitCode;
 
 use clap::{Args, Subcommand};
 use client::admin::governance::{self, Change, DescribeRequest};
+use plans::Plan;
 use serde_json::json;
 
 use super::common::{Common, Session};
@@ -102,8 +103,9 @@ async fn set_members(session: &Session, args: &MemberArgs, is_added: bool) -> Re
 async fn delete(session: &Session, role: &str) -> Result<Outcome, Failure> {
     let change = Change::DeleteRole { role: role.to_owned() };
     let mut report = governance::change(&session.cluster, change.clone(), true).await?;
-    let is_confirmed = session
-        .confirm_destructive(&format!("Delete role {role} and {}?", plural(report.deleted_acls, "ACL")))?;
+    let mut plan = Plan::new(format!("delete role {role}"));
+    plan.destroys(format!("Its members lose the role, and its {}.", plural(report.deleted_acls, "ACL")));
+    let is_confirmed = session.approve(&plan)?;
     if is_confirmed {
         report = governance::change(&session.cluster, change, false).await?;
     }

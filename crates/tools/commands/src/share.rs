@@ -2,6 +2,7 @@
 
 mod redrive;
 
+use std::collections::HashMap;
 use std::process::ExitCode;
 use std::time::Duration;
 
@@ -9,12 +10,14 @@ use clap::{Args, Subcommand};
 use client::admin::{groups, shares};
 use diagnosis::jobs::list_offsets;
 use health::evidence::{Brokers, Jobs};
+use model::ErrorCode;
+use plans::{Operation, Permission, Plan};
 use serde_json::{Value, json};
 
 use super::common::{Common, Session};
 use super::topic;
 use super::ui::{Column, Failure, Outcome, col, escape, print_stderr, table};
-use super::words::{Position, parse_partitions, starts_of};
+use super::words::{Position, parse_partitions, plural};
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum ShareVerb {
@@ -197,33 +200,66 @@ async fn jobs(session: &Session, group: &str, topics: &[&str]) -> Result<Jobs, F
 }
 
 async fn seek(session: &Session, args: &SeekArgs) -> Result<Outcome, Failure> {
-    let partitions = topic::partitions(session, &args.topic.0, args.topic.1.as_deref()).await?;
-    let offsets = starts_of(&session.cluster, &partitions, args.to, false).await?;
+    let cluster = &session.cluster;
+    let group = &args.group;
+    let (topic, requested) = &args.topic;
+    let partitions = topic::partitions(session, topic, requested.as_deref()).await?;
+    let offsets = topic::targets_of(session, &partitions, args.to).await?;
     let moves: Vec<(String, i32, i64)> =
         partitions.into_iter().zip(offsets).map(|((topic, index), offset)| (topic, index, offset)).collect();
-    let is_confirmed = session.confirm_destructive(&format!(
-        "Reset the offsets of share group {} in {}?",
-        args.group, args.topic.0
-    ))?;
-    let mut outcome = Outcome::default();
-    if is_confirmed {
-        for (_, moved) in shares::alter_offsets(&session.cluster, &args.group, &moves).await? {
-            if let Err(error) = moved {
-                outcome.fail(error);
-            }
+    let mut plan = Plan::new(format!("reset the offsets of share group {group} in {topic}"));
+    plan.require(cluster, Permission::Group(Operation::Read, group)).await;
+    plan.require(cluster, Permission::Topic(Operation::Read, topic)).await;
+    match shares::describe(cluster, group).await {
+        Ok(found) => {
+            require_no_members(&mut plan, group, found.members.len());
+            plan.destroys(
+                "The group forgets which jobs it has finished, and skips those before the new position.",
+            );
         }
+        Err(error) if error.code() != Some(ErrorCode::GroupIdNotFound) => return Err(error.into()),
+        Err(_) if groups::list(cluster, &[]).await?.iter().any(|it| *it.group_id == **group) => {
+            plan.refuse(
+                ErrorCode::GroupIdNotFound,
+                format!("group {group} is not a share group: use `ottla group seek`"),
+            );
+        }
+        Err(_) => plan.warn(format!("Share group {group} does not exist, so this creates it.")),
     }
+    let is_confirmed = session.ask(&plan)?;
+    let mut answers = HashMap::new();
+    if is_confirmed {
+        answers.extend(shares::alter_offsets(cluster, group, &moves).await?);
+    }
+    let mut outcome = Outcome::default();
+    let verb = if is_confirmed { "is" } else { "would be" };
     for (topic, index, offset) in moves {
-        let verb = if is_confirmed { "is" } else { "would be" };
-        let item = json!({ "partition": format!("{topic}-{index}"), "start": offset, "moved": is_confirmed });
-        outcome.done(&format!("{topic}-{index} {verb} at {offset}"), item);
+        let partition = format!("{topic}-{index}");
+        let item = json!({ "partition": partition, "start": offset, "moved": is_confirmed });
+        match answers.remove(&partition) {
+            Some(Err(error)) => outcome.fail(error),
+            _ => outcome.done(&format!("{partition} {verb} at {offset}"), item),
+        }
     }
     Ok(outcome)
 }
 
+fn require_no_members(plan: &mut Plan, group: &str, members: usize) {
+    if members > 0 {
+        plan.refuse(
+            ErrorCode::NonEmptyGroup,
+            format!("share group {group} has {}", plural(members, "member")),
+        );
+    }
+}
+
 async fn delete(session: &Session, group: &str) -> Result<Outcome, Failure> {
-    shares::describe(&session.cluster, group).await?;
-    let is_confirmed = session.confirm_destructive(&format!("Delete share group {group}?"))?;
+    let members = shares::describe(&session.cluster, group).await?.members.len();
+    let mut plan = Plan::new(format!("delete share group {group}"));
+    plan.require(&session.cluster, Permission::Group(Operation::Delete, group)).await;
+    require_no_members(&mut plan, group, members);
+    plan.destroys("The group forgets which jobs it has finished.");
+    let is_confirmed = session.approve(&plan)?;
     if is_confirmed {
         for (_, deleted) in groups::delete(&session.cluster, &[group]).await {
             deleted?;

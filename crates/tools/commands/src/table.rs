@@ -12,6 +12,7 @@ use client::admin::configs::{self, Resource, ResourceKind};
 use client::admin::tables::{self, Action, Change, TableReport};
 use config::keys::topic::OTTLA_TABLE_MODE;
 use model::ErrorCode;
+use plans::{Operation, Permission, Plan};
 use serde_json::json;
 use tokio::time::{Instant, sleep};
 
@@ -171,22 +172,37 @@ fn done(session: &Session, report: &TableReport, (past, present): (&str, &str), 
     outcome
 }
 
+/// Returns why the table commits nothing until an operator acts.
+fn why_idle(report: &TableReport) -> Option<String> {
+    let TableReport { name, state, error, .. } = report;
+    let cause = error.as_ref().filter(|_| state != "disabled").map_or_default(|error| format!(": {error}"));
+    ["disabled", "stopped", "waiting"].contains(&&**state).then(|| format!("table {name} is {state}{cause}"))
+}
+
+/// Returns the plan for a change that needs `operation` on the table's topic.
+async fn plan(session: &Session, verb: &str, report: &TableReport, operation: Operation) -> Plan {
+    let mut plan = Plan::new(format!("{verb} table {}", report.name));
+    plan.require(&session.cluster, Permission::Topic(operation, &report.topic)).await;
+    plan
+}
+
+/// Like [`plan`] for a change that needs a running table.
+async fn plan_commit(session: &Session, verb: &str, report: &TableReport) -> Plan {
+    let mut plan = plan(session, verb, report, Operation::AlterConfigs).await;
+    if let Some(reason) = why_idle(report) {
+        plan.refuse(ErrorCode::OperationNotAttempted, reason);
+    }
+    plan
+}
+
 /// Waits until the table has the records that its topic has now. Returns its last report, and whether it does.
 async fn catch_up(session: &Session, table: &str, wait: Duration) -> Result<(TableReport, bool), Failure> {
     let (deadline, mut target) = (Instant::now() + wait, None);
     let mut polls = 0;
     loop {
         let report = find(session, table).await?;
-        if ["disabled", "stopped", "waiting"].contains(&&*report.state) {
-            let cause = report
-                .error
-                .as_ref()
-                .filter(|_| report.state != "disabled")
-                .map_or_default(|error| format!(": {error}"));
-            return Err(Failure::new(
-                "OPERATION_NOT_ATTEMPTED",
-                format!("table {table} is {}{cause}", report.state),
-            ));
+        if let Some(reason) = why_idle(&report) {
+            return Err(Failure::new(ErrorCode::OperationNotAttempted.name(), reason));
         }
         target = target.or_else(|| {
             report.end_offsets.iter().copied().collect::<Option<Vec<i64>>>().filter(|ends| !ends.is_empty())
@@ -229,12 +245,25 @@ async fn flushed(
 }
 
 async fn flush(session: &Session, args: &WaitArgs) -> Result<Outcome, Failure> {
-    flushed(session, find(session, &args.name.table).await?, args.wait, ("flushed", "flush")).await
+    let report = find(session, &args.name.table).await?;
+    session.approve(&plan_commit(session, "flush", &report).await)?;
+    flushed(session, report, args.wait, ("flushed", "flush")).await
 }
 
 async fn resume(session: &Session, args: &ResumeArgs) -> Result<Outcome, Failure> {
     let report = find(session, &args.table.name.table).await?;
-    if !session.common.dry_run {
+    let mut plan = plan(session, "resume", &report, Operation::AlterConfigs).await;
+    // The error of a table whose history disagrees with its topic's lists the choices.
+    let choice = format!("--from {}`", args.from.as_deref().unwrap_or_default());
+    let is_undecided = |reason: &str| reason.contains("--from ") && !reason.contains(&choice);
+    match why_idle(&report) {
+        Some(reason) if report.state == "disabled" || is_undecided(&reason) => {
+            plan.refuse(ErrorCode::OperationNotAttempted, reason);
+        }
+        Some(_) => {}
+        None => plan.refuse(ErrorCode::InvalidRequest, format!("table {} is not stopped", report.name)),
+    }
+    if session.approve(&plan)? {
         change(session, &report.name, Action::Resume { from: args.from.clone() }).await?;
     }
     flushed(session, report, args.table.wait, ("resumed", "resume")).await
@@ -243,7 +272,11 @@ async fn resume(session: &Session, args: &ResumeArgs) -> Result<Outcome, Failure
 async fn rewrite(session: &Session, args: &WaitArgs) -> Result<Outcome, Failure> {
     let report = find(session, &args.name.table).await?;
     let wording = ("rewrote", "rewrite");
-    if session.common.dry_run {
+    let mut plan = plan_commit(session, "rewrite", &report).await;
+    if report.location.is_empty() {
+        plan.refuse(ErrorCode::InvalidRequest, format!("table {} has not been created yet", report.name));
+    }
+    if !session.approve(&plan)? {
         return Ok(done(session, &report, wording, ""));
     }
     change(session, &report.name, Action::Rewrite).await?;
@@ -298,12 +331,17 @@ async fn is_refused_as_enabled(session: &Session, table: &str) -> Result<bool, F
 }
 
 async fn drop_table(session: &Session, args: &WaitArgs) -> Result<Outcome, Failure> {
-    let (report, deadline) = (find(session, &args.name.table).await?, Instant::now() + args.wait);
-    if session.confirm_destructive(&format!(
-        "Delete table {} with its {} rows?",
-        report.name,
-        count(report.rows)
-    ))? {
+    let report = find(session, &args.name.table).await?;
+    let mut plan = plan(session, "drop", &report, Operation::Delete).await;
+    if !["disabled", "dropping"].contains(&&*report.state) {
+        plan.require(&session.cluster, Permission::Topic(Operation::AlterConfigs, &report.topic)).await;
+    }
+    if let Some(reason) = why_idle(&report).filter(|_| report.state == "waiting") {
+        plan.refuse(ErrorCode::PolicyViolation, reason);
+    }
+    plan.destroys(format!("Its files are deleted, with {} rows.", count(report.rows)));
+    if session.approve(&plan)? {
+        let deadline = Instant::now() + args.wait;
         // A table that was never created is gone with its setting, and its name may belong to another topic's table.
         let is_created = !report.location.is_empty();
         if !is_created || is_refused_as_enabled(session, &report.name).await? {

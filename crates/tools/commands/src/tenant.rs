@@ -5,6 +5,7 @@ use std::process::ExitCode;
 
 use clap::{Args, Subcommand};
 use client::admin::governance::{self, Change, DescribeRequest, Tenant, TenantChange, TenantReport};
+use plans::Plan;
 use serde_json::{Value, json};
 use tenancy::{DEFAULT_PREFIX, DEFAULT_TENANT, is_setting, show_rule};
 
@@ -238,7 +239,9 @@ async fn delete(session: &Session, name: &str) -> Result<Outcome, Failure> {
     let change = Change::DeleteTenant { name: name.to_owned() };
     let acls = governance::change(&session.cluster, change.clone(), true).await?.deleted_acls;
     let subject = format!("tenant {name} and {} of its owners", plural(acls, "ACL"));
-    let is_confirmed = session.confirm_destructive(&format!("Delete {subject}?"))?;
+    let mut plan = Plan::new(format!("delete tenant {name}"));
+    plan.destroys(format!("Its rules end, and its owners lose {}.", plural(acls, "ACL")));
+    let is_confirmed = session.approve(&plan)?;
     if is_confirmed {
         governance::change(&session.cluster, change, false).await?;
     }

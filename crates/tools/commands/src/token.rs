@@ -12,7 +12,9 @@ use base64::engine::general_purpose::STANDARD;
 use clap::{Args, Subcommand};
 use client::Properties;
 use client::admin::delegation_tokens::{self, NewToken};
-use model::clamp;
+use client::admin::governance;
+use model::{ErrorCode, clamp};
+use plans::Plan;
 use protocol::messages::describe_delegation_token::DescribedDelegationToken;
 use security::Principal;
 use serde_json::{Value, json};
@@ -137,13 +139,23 @@ async fn create(session: &Session, args: &CreateArgs) -> Result<Outcome, Failure
     if args.to.is_some() {
         check_sasl(&properties)?;
     }
-    if session.common.dry_run {
+    let mut plan = Plan::new("create a token");
+    if let Some(other) = args.renewer.iter().find(|renewer| *renewer.kind != *Principal::USER) {
+        plan.refuse(
+            ErrorCode::InvalidPrincipalType,
+            format!("only users can renew tokens, and {other} is none"),
+        );
+    }
+    let is_confirmed = session.approve(&plan)?;
+    // Open the file first, to avoid creating a token that cannot be saved.
+    let file = args.to.as_deref().map(new_file).transpose()?;
+    if !is_confirmed {
+        drop(args.to.as_ref().map(std::fs::remove_file));
+        validate(session, wanted).await?;
         let mut outcome = Outcome::default();
         outcome.done("would create a token", json!({ "created": false }));
         return Ok(outcome);
     }
-    // Open the file first, to avoid creating a token that cannot be saved.
-    let file = args.to.as_deref().map(new_file).transpose()?;
     let made = delegation_tokens::create(&session.cluster, &wanted).await;
     let Some((mut file, path)) = file.zip(args.to.as_deref()) else {
         return Ok(Outcome::table(CREATED, vec![item(&made?)]));
@@ -170,6 +182,18 @@ async fn create(session: &Session, args: &CreateArgs) -> Result<Outcome, Failure
     Ok(outcome)
 }
 
+/// Has the brokers check a request for a token. It has no flag for that, but they check the renewers last, and accept only users.
+async fn validate(session: &Session, wanted: NewToken) -> Result<(), Failure> {
+    // Fails if tokens are disabled.
+    delegation_tokens::describe(&session.cluster, wanted.owner.as_ref()).await?;
+    let invalid = NewToken { renewers: vec![Principal::new("DryRun", "")], ..wanted };
+    match delegation_tokens::create(&session.cluster, &invalid).await {
+        Err(error) if error.code() == Some(ErrorCode::InvalidPrincipalType) => Ok(()),
+        Err(error) => Err(error.into()),
+        Ok(token) => Ok(delegation_tokens::expire(&session.cluster, token.hmac, None).await.map(drop)?),
+    }
+}
+
 /// Checks that the connection uses SASL. Clients with a certificate can create tokens too, but a token can
 /// only authenticate over SASL.
 fn check_sasl(properties: &Properties) -> Result<(), Failure> {
@@ -184,22 +208,38 @@ fn check_sasl(properties: &Properties) -> Result<(), Failure> {
 }
 
 async fn renew(session: &Session, args: &ChangeArgs) -> Result<Outcome, Failure> {
-    let hmac = hmac_of(session, &args.token).await?;
-    if session.common.dry_run {
-        return Ok(token_outcome("would be renewed", &args.token, None));
+    let token = find(session, &args.token).await?;
+    let id = &token.token_id;
+    if !session.approve(&plan_change(session, "renew", &token).await)? {
+        return Ok(token_outcome("would be renewed", id, None));
     }
-    let ends = delegation_tokens::renew(&session.cluster, hmac.into(), args.period.map(milliseconds)).await?;
-    Ok(token_outcome("lasts", &args.token, Some(ends)))
+    let ends = delegation_tokens::renew(&session.cluster, token.hmac, args.period.map(milliseconds)).await?;
+    Ok(token_outcome("lasts", id, Some(ends)))
 }
 
 async fn expire(session: &Session, args: &ChangeArgs) -> Result<Outcome, Failure> {
-    let hmac = hmac_of(session, &args.token).await?;
-    if !session.confirm_destructive(&format!("Expire token {}?", args.token))? {
-        return Ok(token_outcome("would expire", &args.token, None));
+    let token = find(session, &args.token).await?;
+    let id = &token.token_id;
+    let mut plan = plan_change(session, "expire", &token).await;
+    plan.destroys(format!("Clients can then no longer authenticate with it as {}.", token.principal_name));
+    if !session.approve(&plan)? {
+        return Ok(token_outcome("would expire", id, None));
     }
-    let ends =
-        delegation_tokens::expire(&session.cluster, hmac.into(), args.period.map(milliseconds)).await?;
-    Ok(token_outcome("lasts", &args.token, Some(ends)))
+    let ends = delegation_tokens::expire(&session.cluster, token.hmac, args.period.map(milliseconds)).await?;
+    Ok(token_outcome(if args.period.is_some() { "lasts" } else { "lasted" }, id, Some(ends)))
+}
+
+async fn plan_change(session: &Session, verb: &str, token: &DescribedDelegationToken) -> Plan {
+    let mut plan = Plan::new(format!("{verb} token {}", token.token_id));
+    let renewers = token.renewers.iter().map(|it| format!("{}:{}", it.principal_type, it.principal_name));
+    let allowed: Vec<String> =
+        renewers.chain([format!("{}:{}", token.principal_type, token.principal_name)]).collect();
+    // Apache Kafka does not tell a client its principal.
+    if governance::who_am_i(&session.cluster).await.is_ok_and(|me| !allowed.contains(&me.principal)) {
+        let message = format!("only its owner and its renewers may {verb} the token: {}", allowed.join(", "));
+        plan.refuse(ErrorCode::DelegationTokenOwnerMismatch, message);
+    }
+    plan
 }
 
 fn token_outcome(verb: &str, token: &str, ends: Option<i64>) -> Outcome {
@@ -209,14 +249,11 @@ fn token_outcome(verb: &str, token: &str, ends: Option<i64>) -> Outcome {
     outcome
 }
 
-/// Returns the HMAC of a token that is given by its ID or, failing that, by its HMAC.
-async fn hmac_of(session: &Session, token: &str) -> Result<Vec<u8>, Failure> {
-    let known = delegation_tokens::describe(&session.cluster, None).await?;
-    if let Some(found) = known.iter().find(|known| *known.token_id == *token) {
-        return Ok(found.hmac.to_vec());
-    }
-    let decoded = STANDARD.decode(token).ok().filter(|hmac| known.iter().any(|known| *known.hmac == **hmac));
-    decoded.ok_or_else(|| {
+/// Returns the token that has this ID or HMAC.
+async fn find(session: &Session, token: &str) -> Result<DescribedDelegationToken, Failure> {
+    let hmac = STANDARD.decode(token).ok();
+    let mut known = delegation_tokens::describe(&session.cluster, None).await?.into_iter();
+    known.find(|known| *known.token_id == *token || hmac.as_deref() == Some(&known.hmac)).ok_or_else(|| {
         Failure::new(
             "DELEGATION_TOKEN_NOT_FOUND",
             format!("{token:?} is not the id or HMAC of a token that you are authorized to see"),

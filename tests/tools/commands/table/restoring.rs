@@ -3,6 +3,9 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
+use protocol::JsonRequest as _;
+use protocol::tables::{TablesRequest, operation};
+
 use super::*;
 
 fn open(dir: &Path, overrides: &[&str]) -> (Lake, BrokerProcess) {
@@ -55,6 +58,8 @@ fn a_restored_backup_deletes_no_file_of_the_commits_that_it_lacks() {
         let (lake, broker) = open(&backup, &[&storage(&store), "ottla.audit=log"]);
         lake.refuses("table flush t", "restored backup");
         lake.refuses("table drop t --yes", "confirm-original");
+        let drop = TablesRequest::new(operation::CHANGE, r#"{"table":"t","action":"Drop"}"#.into());
+        assert_eq!(broker.connect().answer(&drop, 0).error_code, model::ErrorCode::PolicyViolation.code());
         until("the audit log has the refusal", || {
             broker.has_logged(r#""allowed":false,"rule":"rejected with POLICY_VIOLATION"#)
         });

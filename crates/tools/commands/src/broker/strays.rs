@@ -4,6 +4,7 @@ use clap::Args;
 use client::ClientError;
 use client::admin::private::read_tag;
 use model::{BrokerId, clamp};
+use plans::{Operation, Permission, Plan};
 use protocol::messages::alter_replica_log_dirs::AlterReplicaLogDirsRequest;
 use protocol::messages::describe_log_dirs::DescribeLogDirsRequest;
 use protocol::messages::offset_for_leader_epoch::{
@@ -34,21 +35,33 @@ pub(crate) struct StraysArgs {
 pub(super) async fn run(session: &Session, args: &StraysArgs) -> Result<Outcome, Failure> {
     let broker = BrokerId(args.id);
     let mut logs = list(session, broker).await?;
+    let mut failures = Vec::new();
     for log in logs.iter_mut().filter(|log| log.obstacle.is_empty() && log.end_offset > 0) {
-        log.obstacle = compare_with_leader(session, log).await?.into();
+        let compared = compare_with_leader(session, log).await;
+        log.obstacle = compared.clone().unwrap_or_else(|error| error.to_string()).into();
+        failures.extend(compared.err().filter(|_| args.delete).map(Failure::from));
     }
     let (mut redundant, kept): (Vec<_>, Vec<_>) = logs.into_iter().partition(|log| log.obstacle.is_empty());
-    let bytes = size(redundant.iter().map(|log| clamp::unsigned(log.bytes)).fold(0, u64::saturating_add));
-    let question =
-        format!("Delete {} with {bytes} from broker {broker}?", plural(redundant.len(), "redundant log"));
-    let deletes = args.delete && !redundant.is_empty() && session.confirm_destructive(&question)?;
+    let deletes =
+        args.delete && !redundant.is_empty() && session.ask(&plan(session, broker, &redundant).await)?;
     if deletes {
         redundant = delete(session, broker, &redundant).await?;
     }
     let items = redundant.iter().chain(&kept).map(|log| item(log, deletes)).collect();
     let refused = redundant.iter().filter(|log| !log.obstacle.is_empty());
-    let failures = refused.map(|log| Failure::new("NOT_DELETED", format!("{}: {}", log.path, log.obstacle)));
-    Ok(failures.fold(Outcome::table(COLUMNS, items), Outcome::failed))
+    failures
+        .extend(refused.map(|log| Failure::new("NOT_DELETED", format!("{}: {}", log.path, log.obstacle))));
+    Ok(failures.into_iter().fold(Outcome::table(COLUMNS, items), Outcome::failed))
+}
+
+async fn plan(session: &Session, broker: BrokerId, redundant: &[StrayLog]) -> Plan {
+    let bytes = size(redundant.iter().map(|log| clamp::unsigned(log.bytes)).fold(0, u64::saturating_add));
+    let mut plan = Plan::new(format!(
+        "delete {} with {bytes} from broker {broker}",
+        plural(redundant.len(), "redundant log")
+    ));
+    plan.require(&session.cluster, Permission::Cluster(Operation::Alter)).await;
+    plan
 }
 
 fn item(log: &StrayLog, deletes: bool) -> Value {
@@ -84,7 +97,7 @@ async fn list(session: &Session, broker: BrokerId) -> Result<Vec<StrayLog>, Fail
 }
 
 /// Applies a follower's test for divergence to the stray. Returns the reason for keeping it, which is empty if there is none.
-async fn compare_with_leader(session: &Session, log: &StrayLog) -> Result<String, Failure> {
+async fn compare_with_leader(session: &Session, log: &StrayLog) -> Result<String, ClientError> {
     let partition = OffsetForLeaderPartition {
         partition: log.partition,
         current_leader_epoch: log.leader_epoch,
@@ -103,16 +116,13 @@ async fn compare_with_leader(session: &Session, log: &StrayLog) -> Result<String
     };
     let response = session.cluster.send_to(BrokerId(log.leader_id), &request).await?;
     let found = response.topics.into_iter().flat_map(|topic| topic.partitions).next().unwrap_or_default();
-    Ok(
-        match ClientError::check(found.error_code, None, || "failed to compare it with the leader".to_owned())
-        {
-            Err(error) => error.to_string(),
-            Ok(()) if found.leader_epoch == log.last_epoch && found.end_offset >= log.end_offset => {
-                String::new()
-            }
-            Ok(()) => format!("the leader lacks its last records, up to offset {}", log.end_offset - 1),
-        },
-    )
+    ClientError::check(found.error_code, None, || {
+        format!("failed to compare it with the leader of {}-{}", log.topic, log.partition)
+    })?;
+    if found.leader_epoch == log.last_epoch && found.end_offset >= log.end_offset {
+        return Ok(String::new());
+    }
+    Ok(format!("the leader lacks its last records, up to offset {}", log.end_offset - 1))
 }
 
 async fn delete(session: &Session, broker: BrokerId, logs: &[StrayLog]) -> Result<Vec<StrayLog>, Failure> {

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use client::admin::mirrors::{Action, Connection, MirrorReport, TopicReport};
+use plans::Plan;
 use serde_json::json;
 use tokio::time::{Instant, sleep, timeout};
 
@@ -59,47 +60,39 @@ pub(super) async fn failover(session: &Session, args: &TopicsArgs) -> Result<Out
     // Afterwards, the report no longer says which topics the recovery point has left out. Nothing may keep a failover from starting.
     let before =
         timeout(REPORT_TIME, describe::report(session, &args.mirror)).await.ok().and_then(Result::ok);
-    session.confirm_destructive("Stop copying? Records that have not been copied stay in the source.")?;
-    let topics = args.send(session, Action::Failover).await?;
-    let mut outcome = if session.common.dry_run || topics.is_empty() {
-        summary(args, &topics, ("failed over", "fail over"))
-    } else {
-        let takes_new = false;
-        await_writable(session, &args.mirror, &topics, takes_new, STOP_TIME).await?.0
-    };
-    if !topics.is_empty() {
-        losses(before.as_ref(), &topics).iter().for_each(|line| outcome.note(line));
+    let topics = args
+        .send_approved(session, Action::Failover, |topics| plan_failover(before.as_ref(), topics))
+        .await?;
+    if session.common.dry_run || topics.is_empty() {
+        return Ok(summary(args, &topics, ("failed over", "fail over")));
     }
-    Ok(outcome)
+    let takes_new = false;
+    Ok(await_writable(session, &args.mirror, &topics, takes_new, STOP_TIME).await?.0)
 }
 
 /// Describes what a failover of `topics` leaves behind.
-fn losses(report: Option<&MirrorReport>, topics: &[String]) -> Vec<String> {
+fn plan_failover(report: Option<&MirrorReport>, topics: &[String]) -> Plan {
+    let mut plan = Plan::new(format!("fail over {}", plural(topics.len(), "topic")));
     let Some(report) = report else {
-        return vec![
-            "warning: the recovery point could not be read; `ottla mirror describe` shows it".to_owned(),
-        ];
+        plan.destroys(
+            "The recovery point could not be read, so any records and group offsets may be missing.",
+        );
+        return plan;
     };
-    let mut lines = Vec::new();
     if let Some(age_ms) = report.recovery_point_age_ms {
-        lines.push(format!(
-            "The recovery point is {} old. Later records and group offsets may be missing.",
-            span(age_ms / 1000)
+        let age = span(age_ms / 1000);
+        plan.destroys(format!(
+            "The recovery point is {age} old. Later records and group offsets may be missing."
         ));
         let topics: BTreeSet<&str> = topics.iter().map(String::as_str).collect();
-        let left_out =
-            report.topics.iter().filter(|it| topics.contains(&*it.name) && !it.is_in_recovery_point);
-        lines
-            .extend(left_out.map(|it| {
-                format!("warning: the recovery point leaves out topic {} ({})", it.name, it.state)
-            }));
+        for it in report.topics.iter().filter(|it| topics.contains(&*it.name) && !it.is_in_recovery_point) {
+            plan.warn(format!("the recovery point leaves out topic {} ({})", it.name, it.state));
+        }
     } else {
-        lines.push(
-            "warning: there is no recovery point, so any records and group offsets may be missing".to_owned(),
-        );
+        plan.destroys("There is no recovery point, so any records and group offsets may be missing.");
     }
-    lines.extend(report.problems.iter().map(|problem| format!("warning: {problem}")));
-    lines
+    plan.warnings.extend_from_slice(&report.problems);
+    plan
 }
 
 /// Returns the outcome for `topics`, and the last report. With `takes_new`, it also waits for topics that join their promotion.

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use client::ClientError;
 use client::admin::private::read_tag;
 use model::BrokerId;
+use plans::{Operation, Permission, Plan};
 use protocol::Bytes;
 use protocol::damaged_records::{DamagedRange, DamagedRanges, state};
 use protocol::messages::alter_replica_log_dirs::AlterReplicaLogDirsRequest;
@@ -14,7 +15,7 @@ use serde_json::{Value, json};
 
 use crate::common::Session;
 use crate::topic;
-use crate::ui::{Failure, Outcome, escape, print_stderr};
+use crate::ui::{Failure, Outcome};
 use crate::words::plural;
 
 pub(super) async fn run(
@@ -28,7 +29,9 @@ pub(super) async fn run(
     let partitions =
         topics.iter().flat_map(|topic| &topic.partitions).filter(|it| wanted.contains(&it.index));
     let brokers: BTreeSet<BrokerId> = partitions.flat_map(|it| it.replicas.iter().copied()).collect();
-    let (mut outcome, mut plan, mut is_intact) = (Outcome::default(), Vec::new(), true);
+    let mut outcome = Outcome::default();
+    let mut without_copy = Vec::new();
+    let mut is_intact = true;
     for broker in brokers {
         let listed = list(session, broker, name).await;
         is_intact &= listed.is_ok();
@@ -37,26 +40,28 @@ pub(super) async fn run(
         is_intact &= ranges.is_empty();
         let (lost, others): (Vec<_>, Vec<_>) = ranges.into_iter().partition(|it| it.state == state::NO_COPY);
         others.iter().for_each(|range| report(&mut outcome, broker, range));
-        plan.extend((!lost.is_empty()).then_some((broker, lost)));
+        without_copy.extend((!lost.is_empty()).then_some((broker, lost)));
     }
     if is_intact {
         outcome.done(&format!("no damaged records are known in {name}"), json!({ "skipped": false }));
     }
-    let all = || plan.iter().flat_map(|(broker, ranges)| ranges.iter().map(move |range| (*broker, range)));
-    if session.common.dry_run || plan.is_empty() {
+    if without_copy.is_empty() {
+        return Ok(outcome);
+    }
+    let all =
+        || without_copy.iter().flat_map(|(broker, ranges)| ranges.iter().map(move |range| (*broker, range)));
+    let mut plan = Plan::new(format!("give up the records in {} for good", plural(all().count(), "range")));
+    plan.require(&session.cluster, Permission::Cluster(Operation::Alter)).await;
+    for (broker, range) in all() {
+        plan.destroys(format!("There is no intact copy of {}.", describe(broker, range)));
+    }
+    if !session.approve(&plan)? {
         for (broker, range) in all() {
             outcome.done(&format!("would skip {}", describe(broker, range)), item(broker, range));
         }
         return Ok(outcome);
     }
-    all().for_each(|(broker, range)| {
-        print_stderr(&escape(&format!("no intact copy: {}", describe(broker, range))));
-    });
-    session.confirm_destructive(&format!(
-        "Give up the records in {} for good?",
-        plural(all().count(), "range")
-    ))?;
-    for (broker, ranges) in plan {
+    for (broker, ranges) in without_copy {
         match skip(session, broker, ranges).await {
             Ok(ranges) => ranges.iter().for_each(|range| report(&mut outcome, broker, range)),
             Err(failure) => outcome.fail(failure),

@@ -1,7 +1,8 @@
-//! The preview of `ottla partition elect --unclean`: which replica would lead, and which records would be lost.
+//! `ottla partition elect --unclean`, with its preview: which replica would lead, and which records would be lost.
 
-use client::admin::election_previews;
+use client::admin::{election_previews, partitions};
 use model::ErrorCode;
+use plans::Plan;
 use protocol::unclean_election::{ElectionPreview, ReplicaLog};
 use serde_json::{Value, json};
 
@@ -9,15 +10,23 @@ use crate::common::Session;
 use crate::ui::{Failure, Outcome, escape, print_stderr};
 use crate::words::plural;
 
-/// Shows the preview and asks for confirmation. Returns the command's outcome if no election is to take place.
-pub(super) async fn confirm(
+/// Returns `None` if all partitions have leaders.
+pub(super) async fn run(
     session: &Session,
-    partitions: &[(String, i32)],
+    wanted: &[(String, i32)],
+    abandons_remote: bool,
 ) -> Result<Option<Outcome>, Failure> {
-    let previews = election_previews::unclean(&session.cluster, partitions).await?;
+    let cluster = &session.cluster;
+    let previews = election_previews::unclean(cluster, wanted).await?;
     let is_known = previews.is_some();
     let mut previews = previews.unwrap_or_default();
     previews.retain(|preview| preview.error_code != ErrorCode::ElectionNotNeeded.code());
+    // A partition that loses its leader during the question was not confirmed.
+    let leaderless: Vec<_> = previews.iter().map(|it| (it.topic.to_string(), it.partition)).collect();
+    let wanted = if is_known { &leaderless } else { wanted };
+    if wanted.is_empty() {
+        return Ok(None);
+    }
     let mut lines: Vec<String> = previews.iter().flat_map(describe).map(|line| escape(&line)).collect();
     if !is_known {
         lines.push(
@@ -28,17 +37,31 @@ pub(super) async fn confirm(
     if session.common.dry_run {
         lines.push("no leader was elected\n".to_owned());
         let item = json!({ "elected": false, "partitions": previews.iter().map(item).collect::<Vec<_>>() });
-        return Ok(Some(Outcome::table(&[], vec![item]).text(lines.join("\n"))));
+        let is_refused =
+            |it: &ElectionPreview| it.error_code != 0 || (it.error_message.is_some() && !abandons_remote);
+        let outcome = Outcome::table(&[], vec![item]).text(lines.join("\n"));
+        return Ok(Some(outcome.unhealthy_if(previews.iter().any(is_refused))));
     }
     for line in &lines {
         print_stderr(line);
     }
-    let count = if is_known { previews.len() } else { partitions.len() };
-    session.confirm_destructive(&format!(
-        "Elect leaders that may lack records in {}?",
-        plural(count, "partition")
-    ))?;
-    Ok(None)
+    let mut plan = Plan::new(format!("elect the leaders of {}", plural(wanted.len(), "partition")));
+    plan.destroys("Acknowledged records that the new leaders lack are lost.");
+    session.approve(&plan)?;
+    let answers = if abandons_remote {
+        partitions::elect_abandoning_remote(cluster, Some(wanted)).await?
+    } else {
+        partitions::elect(cluster, Some(wanted), true).await?
+    };
+    let mut outcome = Outcome::default();
+    for (partition, answer) in answers {
+        let item = json!({ "partition": partition, "elected": true });
+        match answer {
+            Ok(()) => outcome.done(&format!("elected the leader of {partition}"), item),
+            Err(error) => outcome.fail(error),
+        }
+    }
+    Ok(Some(outcome))
 }
 
 /// Returns one line for the partition, one for each replica that would not lead, and one if records in remote storage are at stake.

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use ::redrive::{Redrive, Summary, other_readers};
 use clap::Args;
 use client::text::plural;
+use plans::{Operation, Permission, Plan};
 use query::Filter;
 use serde_json::json;
 
@@ -42,14 +43,16 @@ pub(super) async fn run(session: &Session, args: &RedriveArgs) -> Result<Outcome
         return Ok(outcome);
     }
     let readers = other_readers(&session.cluster, group, &summary).await?;
-    let mut is_sent = !session.common.dry_run;
-    if !readers.is_empty() {
-        print_stderr(&format!(
-            "warning: these groups would get the jobs again: {}",
-            escape(&readers.join(", "))
-        ));
-        is_sent = session.confirm_destructive(&format!("Send the dead letters of {group} back?"))?;
+    let mut plan = Plan::new(format!("send the dead letters of {group} back"));
+    // The group's settings record which letters were sent.
+    plan.require(&session.cluster, Permission::Group(Operation::AlterConfigs, group)).await;
+    for topic in summary.sent.keys() {
+        plan.require(&session.cluster, Permission::Topic(Operation::Write, topic)).await;
     }
+    if !readers.is_empty() {
+        plan.destroys(format!("These groups would get the jobs again: {}.", readers.join(", ")));
+    }
+    let is_sent = session.approve(&plan)?;
     if is_sent {
         summary = Summary::default();
         if let Err(error) = redrive.send(filter, &mut summary).await {

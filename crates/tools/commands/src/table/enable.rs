@@ -9,7 +9,7 @@ use config::keys::topic::{OTTLA_TABLE_KEY, OTTLA_TABLE_MODE, OTTLA_TABLE_UNWRAP,
 use config::table::PREFIX;
 use serde_json::json;
 
-use super::{EnableArgs, catch_up, set};
+use super::{EnableArgs, catch_up, find, set, why_idle};
 use crate::common::Session;
 use crate::ui::{Column, Failure, Outcome, col, escape, table};
 use crate::words::count;
@@ -37,6 +37,10 @@ pub(super) async fn enable(session: &Session, args: &EnableArgs) -> Result<Outco
         notes.extend(pick_key_format(session, (&mut request, &mut preview)).await);
     }
     request.settings.insert(OTTLA_TABLE_MODE.to_string(), preview.mode.clone());
+    // The settings of a stopped table change at once, but only `resume` continues it.
+    let before =
+        find(session, &preview.name).await.ok().filter(|it| it.topic == args.topic && it.state != "disabled");
+    let idle = before.as_ref().and_then(why_idle);
     set(session, &args.topic, request.settings).await?;
     if let Some(reason) = &preview.last_invalid {
         notes.push(format!(
@@ -60,6 +64,8 @@ pub(super) async fn enable(session: &Session, args: &EnableArgs) -> Result<Outco
             headline(&preview),
             table(COLUMNS, &columns, false)
         ));
+    } else if let Some(reason) = idle {
+        notes.push(format!("The settings are changed, but {reason}."));
     } else {
         notes.extend(
             catch_up(session, &preview.name, BACKFILL_WAIT)
