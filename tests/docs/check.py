@@ -3,7 +3,8 @@
     OTTLA_BIN=target/debug/ottla ~/.cache/ottla/venv/bin/python -m tests.docs.check [NAME...]
 
 NAME is `links`, `markdown`, `usage`, `teams`, or a function of procedures.py. `UPDATE=1` rewrites docs/command-reference.md and
-the list in docs/commands.md. `team_applications` and `verbs_on_kafka` start JVMs, and run only if they are named.
+the list in docs/commands.md. `team_applications` and `verbs_on_kafka` start JVMs, and run only if they are named. So does
+`production`, which repeats the examples on three nodes with the production settings.
 """
 
 import os
@@ -21,6 +22,7 @@ from pathlib import Path
 
 from tests.docs import pages, procedures, teams, usage, verbs
 from tests.docs.session import Failure, Session
+from tests.verbs.scenarios import check_coverage
 
 BINARY = Path(os.environ.get("OTTLA_BIN", pages.ROOT / "target/debug/ottla")).resolve()
 SESSIONS: list[Session] = []
@@ -28,7 +30,7 @@ SESSIONS: list[Session] = []
 
 def check_usage() -> list[str]:
     root = usage.load(BINARY)
-    return usage.check_commands(root) + usage.check_reference(root) + verbs.check_list(root)
+    return usage.check_commands(root) + usage.check_reference(root) + verbs.check_list(root) + check_coverage(root)
 
 
 def follow(procedure: Callable[[Session], None]) -> list[str]:
@@ -49,7 +51,7 @@ def follow(procedure: Callable[[Session], None]) -> list[str]:
 def report(name: str, check: Callable[[], list[str]]) -> bool:
     started = time.monotonic()
     problems = check()
-    summary = f"{name:<24}{time.monotonic() - started:5.1f} s  {'FAILED' if problems else 'ok'}"
+    summary = f"{name:<34}{time.monotonic() - started:5.1f} s  {'FAILED' if problems else 'ok'}"
     print("\n".join([summary, *problems]), flush=True)
     return not problems
 
@@ -65,6 +67,10 @@ def main(names: list[str]) -> int:
     checks: dict[str, Callable[[], list[str]]] = {each.__name__: partial(follow, each) for each in [*procedures.ALL, teams.teams]}
     checks |= {"usage": check_usage, "links": pages.check_links, "markdown": pages.check_tables}
     names = names or list(checks)
+    in_production = {f"{each.__name__}_in_production": partial(follow, partial(each, start=procedures.start_in_production)) for each in procedures.EXAMPLES}
+    in_production["administration_in_production"] = partial(follow, procedures.administration_in_production)
+    names = [each for name in names for each in (in_production if name == "production" else [name])]
+    checks |= in_production
     checks |= {each.__name__: partial(follow, each) for each in (teams.team_applications, verbs.verbs_on_kafka)}
     if not set(names) <= set(checks):
         print(f"usage: check.py [NAME...]; names: {' '.join(checks)}", file=sys.stderr)

@@ -9,15 +9,24 @@ import re
 import shlex
 import shutil
 import sys
+from collections.abc import Callable
 
-from tests.docs.pages import ROOT
+from tests.docs.pages import ROOT, Block
 from tests.docs.pages import find_block as block
+from tests.docs.production import (
+    NODES,
+    SECURED,
+    client_settings,
+    configure_secured_nodes,
+    start_production_cluster,
+)
 from tests.docs.session import READY, Session, Terminal
 from tests.support.nodes import kafka_home
 
-NODES = (1, 2, 3)
 REPLACE_DISK = "replacement.md#replace-a-disk"
-SECURED = "security.md#three-brokers"
+
+type Start = Callable[[Session], dict[str, str]]
+"""Starts a cluster at the manual's addresses. Returns the settings that a program needs to authenticate."""
 
 
 def default_addresses(s: Session, host: str = "localhost") -> dict[str, str]:
@@ -27,11 +36,34 @@ def default_addresses(s: Session, host: str = "localhost") -> dict[str, str]:
         "KAFKA_OTTLA_METRICS_LISTENER": s.address(f"{host}:9644"),
         "KAFKA_OTTLA_CONSOLE_LISTENER": s.address(f"{host}:9645"),
         "KAFKA_OTTLA_REGISTRY_LISTENER": s.address(f"{host}:8081"),
+        "KAFKA_OTTLA_TABLE_LISTENER": s.address(f"{host}:9646"),
     }
 
 
-def start_default_broker(s: Session) -> Terminal:
-    return s.start(block("quickstart.md#quickstart"), environment=default_addresses(s)).expect(READY)
+def start_default_broker(s: Session) -> dict[str, str]:
+    s.start(block("quickstart.md#quickstart"), environment=default_addresses(s)).expect(READY)
+    return {}
+
+
+def start_in_production(s: Session) -> dict[str, str]:
+    start_production_cluster(s)
+    return client_settings(s)
+
+
+def save_program(s: Session, name: str, code: Block, settings: dict[str, str]) -> str:
+    """Saves a Python program with a user's settings for the brokers and the registry. Returns the command that runs it."""
+    text = code.text
+    if settings:
+        text = text.replace('"bootstrap.servers": "localhost:9092"', "**SETTINGS")
+        user = f"{settings['sasl.username']}:{settings['sasl.password']}"
+        text = text.replace('"url": ', f'"basic.auth.user.info": "{user}", "url": ')
+    (s.directory / name).write_text(f"SETTINGS = {settings}\n{s.localize(text)}", encoding="utf-8")
+    return f"{shlex.quote(sys.executable)} -u {name}"
+
+
+def typed(transcript: Block) -> str:
+    """Returns the commands of a block that also shows their output."""
+    return "\n".join(line[2:] for line in transcript.text.splitlines() if line.startswith("$ "))
 
 
 def readme(s: Session) -> None:
@@ -77,8 +109,8 @@ def local_cluster(s: Session) -> None:
     dev.stop()
 
 
-def daily_use(s: Session) -> None:
-    start_default_broker(s)
+def daily_use(s: Session, start: Start = start_default_broker) -> None:
+    settings = start(s)
     s.run(block("commands.md#command-line"), "^hello$")
     s.run("echo key:value > lines.txt; ottla consume orders --group billing")
     s.run(block("transactions.md#transactions"), "load-7")
@@ -89,9 +121,8 @@ def daily_use(s: Session) -> None:
     s.run(block("topics.md#compaction"))
     s.run(block("queues.md#queues"), "^10$", replace={"ottla topic create orders": ""})
     s.run(block("queues.md#read-a-queue-from-the-command-line"), "^3$")
-    (s.directory / "worker.py").write_text(s.localize(block("queues.md#write-a-worker").text), encoding="utf-8")
     s.run("printf '%s\\n' invalid 77 | ottla produce orders")
-    s.start(f"{shlex.quote(sys.executable)} -u worker.py").expect("packed order 77\n").kill()
+    s.start(save_program(s, "worker.py", block("queues.md#write-a-worker"), settings)).expect("packed order 77\n").kill()
     s.run(block("queues.md#key-ordering"))
     s.run(block("queues.md#retry-delay"))
     s.run(block("queues.md#delay-and-expiry"))
@@ -105,12 +136,49 @@ def daily_use(s: Session) -> None:
     s.run(block("configuration.md#configuration"), replace={"ottla serve -c ottla.toml": ""})
 
 
-def schemas(s: Session) -> None:
-    start_default_broker(s)
+def topics_and_records(s: Session, start: Start = start_default_broker) -> None:
+    start(s)
+    s.run(block("topics.md#topics-retention-and-compaction"), "24")
+    s.run(block("topics.md#durability"))
+    s.run("ottla topic create images; head -c 2000000 /dev/urandom > photo.png; seq 100 > sample.txt")
+    s.run(block("topics.md#large-records"))
+    s.run(block("topics.md#compression", "try-lz4"), r"^try-zstd .* 100 ")
+    s.run(block("topics.md#compression", "config set"))
+    s.run(block("topics.md#compaction"))
+    s.run(block("topics.md#erase-a-key-within-a-deadline"))
+    s.run(r"""printf 'a\t{"amount": 500}\n' > lines.txt; printf 'id,amount\nb,1\n' > orders.csv; echo '{"amount": 2}' > orders.json""")
+    s.start("ottla serve --data-dir other", environment=default_addresses(s, "host-9")).expect(READY)
+    s.run("ottla topic create copy --partitions 24 orders-old")
+    s.run(block("records.md#produce"), replace={"other:9092": "host-9:9092 --yes"})
+    s.run(block("records.md#consume"), '"amount": 500', replace={" --follow": ""})
+    s.run("ottla consume orders --group billing-old")
+    s.run(typed(block("groups.md#check-lag")), "^billing ", replace={"4s": "100ms"})
+    s.run(block("groups.md#groups-that-are-slow-on-purpose"))
+    s.run(block("groups.md#reset-offsets"))
+    s.run(block("topics.md#repartition-a-keyed-topic"))
+    s.run("ottla topic delete orders --yes")
+    s.run(typed(block("topics.md#undelete-a-topic")))
+    s.run("ottla consume orders | wc -l", "^3$")
+    s.run(block("monitoring.md#client-telemetry"))
+    s.run(block("troubleshooting.md#list-the-clients"))
+
+
+def tables(s: Session, start: Start = start_default_broker) -> None:
+    start(s)
+    s.run(typed(block("tables.md#create-a-table", "table enable")), r"^ottla.orders +append")
+    s.run(typed(block("tables.md#create-a-table", "table flush")), "4 rows")
+    s.run(typed(block("tables.md#query-it", "table connect")), "ATTACH")
+    s.run(block("tables.md#keep-one-row-per-key"), "ottla.customers")
+    s.run(block("tables.md#change-or-remove-a-table"), "dropped table", confirm=True)
+
+
+def schemas(s: Session, start: Start = start_default_broker) -> None:
+    settings = start(s)
     section = "schemas.md#write-records-with-a-schema"
-    (s.directory / "order.py").write_text(s.localize(block(section, "AvroSerializer").text), encoding="utf-8")
-    s.run(f"{shlex.quote(sys.executable)} order.py", "^sent$")
-    s.run("curl -fsS 'http://localhost:9645/api/topics/orders/messages?field=item=tea'", '"decoded":{"text":.*tea')
+    s.run(block(section, "topic create"), replace={"pip install": ": pip install"})
+    s.run(save_program(s, "order.py", block(section, "AvroSerializer"), settings), "^sent$")
+    if not settings:
+        s.run("curl -fsS 'http://localhost:9645/api/topics/orders/messages?field=item=tea'", '"decoded":{"text":.*tea')
     s.run(block(section, "ottla produce"), '{"id":1,"item":"tea"}', '{"id":2,"item":"cake"}', "orders-value")
     s.run(block("schemas.md#change-a-schema"), "Order.total.*default", fails="ottla schema register")
     s.run(block("schemas.md#reject-invalid-records"), "schema id", fails="ottla produce")
@@ -133,24 +201,21 @@ def scram(s: Session) -> None:
 
 
 def disaster_drill(s: Session) -> None:
-    def typed(section: str) -> str:
-        return "\n".join(line[2:] for line in block(section).text.splitlines() if line.startswith("$ "))
-
     start_default_broker(s)
     s.start("ottla serve --data-dir east", environment=default_addresses(s, "host-2")).expect(READY)
     s.run("ottla topic create orders -b host-2:9092; ottla produce orders --value copied -b host-2:9092")
     s.run("touch east.properties")
-    s.run(typed("mirroring.md#mirroring"), "created mirror main", replace={"east:9092": "host-2:9092"})
+    s.run(typed(block("mirroring.md#mirroring")), "created mirror main", replace={"east:9092": "host-2:9092"})
     s.run("until ottla consume orders | grep -q copied; do sleep 0.1; done")
-    s.run(typed("mirroring.md#fail-over"), "orders is writable", confirm=True)
+    s.run(typed(block("mirroring.md#fail-over")), "orders is writable", confirm=True)
     s.run("ottla produce orders --value drill")
-    s.run(typed("mirroring.md#rehearse-a-failover"), "reverting orders", confirm=True)
+    s.run(typed(block("mirroring.md#rehearse-a-failover")), "reverting orders", confirm=True)
     s.run("until ottla mirror describe main | grep -q 'orders  *mirroring'; do sleep 0.1; done")
     s.run("ottla consume orders.unmirrored", r"\Adrill\n\Z")
-    s.run(typed("mirroring.md#fail-over"), "orders is writable", confirm=True)
+    s.run(typed(block("mirroring.md#fail-over")), "orders is writable", confirm=True)
     s.run("ottla produce orders --value surplus -b host-2:9092; ottla produce orders --value new")
     old_source = {"west:9092": "localhost:9092 -b host-2:9092"}
-    s.run(typed("mirroring.md#fail-back"), "created mirror main", replace=old_source, confirm=True)
+    s.run(typed(block("mirroring.md#fail-back")), "created mirror main", replace=old_source, confirm=True)
     s.run("until ottla consume orders -b host-2:9092 | grep -q new; do sleep 0.1; done")
     s.run("ottla consume orders.unmirrored -b host-2:9092", r"\Asurplus\n\Z")
 
@@ -172,14 +237,6 @@ def single_node_backup(s: Session) -> None:
     bucket = {"s3://BUCKET/PREFIX?region=eu-central-1&": f"file://{s.home('bucket')}?"}
     s.start(drill, replace=bucket | {consume: ""}).expect(READY)
     s.run(consume, r"\Abefore\n\Z")
-
-
-def configure_secured_nodes(s: Session) -> None:
-    # The page computes its ports from `$id`, so the shell must look up their replacements.
-    s.run("clients=(- localhost:19092 localhost:29092 localhost:39092)")
-    s.run("controllers=(- localhost:19093 localhost:29093 localhost:39093)")
-    ports = {"localhost:${id}9092": "${clients[$id]}", "localhost:${id}9093": "${controllers[$id]}"}
-    s.run(block(SECURED, "dev-certs"), replace=ports)
 
 
 def secured_cluster(s: Session) -> None:
@@ -217,6 +274,22 @@ def secured_cluster(s: Session) -> None:
     s.run("ottla consume orders -p alice", r"\Ahello\n\Z")
     s.run("echo again | ottla produce orders -p alice", "offset 1")
     s.run("ottla topic create other -p alice", "TOPIC_AUTHORIZATION_FAILED", fails="ottla topic create")
+
+
+def administration_in_production(s: Session) -> None:
+    start_production_cluster(s)
+    s.run("ottla topic create orders --replicas 2; echo hello | ottla produce orders")
+    s.run(block("administration.md#raise-a-replication-factor"), confirm=True)
+    s.run(block("administration.md#move-partitions"), confirm=True)
+    s.run(block("administration.md#maintenance"), "leads no partition", "no longer in maintenance")
+    s.run(block("administration.md#self-balancing"), "would move")
+    s.run(block("brokers.md#stray-logs"))
+    s.run(block("monitoring.md#who-sees-which-names", "user create"))
+    s.retry("curl -fsS -u prometheus:change-me localhost:9644/metrics", 'topic="orders"')
+    (s.directory / "admin.properties").write_text("".join(f"{key}={value}\n" for key, value in client_settings(s).items()), encoding="utf-8")
+    lines = block("authentication.md#delegation-tokens").text.splitlines()
+    s.run(lines[0], "authenticates with token")
+    s.retry(lines[1], "^orders ")
 
 
 SET_UP = "cluster.md#set-up-three-nodes"
@@ -302,12 +375,13 @@ def lost_majority(s: Session) -> None:
     s.run("ottla consume orders", "^hello$")
 
 
-ALL = [
+# The procedures that work on any cluster.
+EXAMPLES = [daily_use, topics_and_records, tables, schemas]
+ALL: list[Callable[[Session], None]] = [
     readme,
     quickstart,
     local_cluster,
-    daily_use,
-    schemas,
+    *EXAMPLES,
     tls,
     scram,
     disaster_drill,

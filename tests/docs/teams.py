@@ -6,7 +6,7 @@ import shlex
 
 from tests.docs.pages import ROOT
 from tests.docs.pages import find_block as block
-from tests.docs.procedures import NODES, SECURED, configure_secured_nodes
+from tests.docs.production import NODES, SECURED, configure_secured_nodes
 from tests.docs.session import Failure, Session
 from tests.support.nodes import kafka_home
 from tests.teams.provider import Provider
@@ -68,7 +68,7 @@ def follow_recipe(s: Session, provider: Provider) -> None:
         file = s.directory / f"{node}.properties"
         kept = re.sub("sasl.enabled.mechanisms=.*", "", file.read_text(encoding="utf-8"))
         file.write_text(f"{kept}{keys}\nottla.console.listener={s.address(f'host-{node}:9645')}\n", encoding="utf-8")
-    s.run("unset KAFKA_OTTLA_CONSOLE_LISTENER OTTLA_BROKERS")
+    s.run("unset KAFKA_OTTLA_CONSOLE_LISTENER")
     s.run(block(SECURED, "storage format"))
     s.run(block(SECURED, "profile create"), "healthy: 3 brokers")
     s.run(block(RECIPE, "tenant set default"))
