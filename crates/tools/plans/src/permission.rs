@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
+use client::admin::configs::{self, Resource, ResourceKind};
 use client::{Cluster, CoordinatorKind, Target};
 use model::{BrokerId, ErrorCode};
 use protocol::Str;
@@ -36,6 +37,10 @@ impl Permission<'_> {
     /// Returns a refusal if the brokers report that the user lacks the permission.
     pub async fn refusal(self, cluster: &Cluster) -> Option<Refusal> {
         let is_denied = match self {
+            Self::Topic(Operation::AlterConfigs, name) => {
+                !may_configure(cluster, ResourceKind::Topic, name).await
+            }
+            Self::Cluster(Operation::AlterConfigs) => !may_configure(cluster, ResourceKind::Broker, "").await,
             Self::Topic(operation, name) => !denied_topics(cluster, operation, &[name]).await.is_empty(),
             Self::Group(operation, id) => !denied_groups(cluster, operation, &[id]).await.is_empty(),
             Self::Cluster(operation) => lacks(on_cluster(cluster).await?, operation),
@@ -65,6 +70,15 @@ async fn may_write(cluster: &Cluster, id: &str) -> bool {
         EndTxnRequest { transactional_id: id.into(), producer_id: i64::MAX, ..EndTxnRequest::default() };
     let response = cluster.send_to_coordinator(CoordinatorKind::Transaction, id, &request).await;
     !response.is_ok_and(|it| it.error_code == ErrorCode::TransactionalIdAuthorizationFailed.code())
+}
+
+/// Brokers report operations only to a user with Describe, which AlterConfigs does not imply. So this validates an empty change.
+async fn may_configure(cluster: &Cluster, kind: ResourceKind, name: &str) -> bool {
+    let answers = configs::alter(cluster, &[(Resource::new(kind, name), Vec::new())], true).await;
+    let mut codes = answers.iter().filter_map(|(_, answer)| answer.as_ref().err()?.code());
+    !codes.any(|code| {
+        matches!(code, ErrorCode::TopicAuthorizationFailed | ErrorCode::ClusterAuthorizationFailed)
+    })
 }
 
 fn lacks(granted: i32, operation: Operation) -> bool {
