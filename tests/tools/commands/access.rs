@@ -66,6 +66,21 @@ fn user_gets_a_mechanism_that_a_listener_offers() {
 }
 
 #[test]
+fn user_of_the_brokers_is_not_deleted() {
+    let port = tests::ports::free_ports(2);
+    let fixture = Fixture::new(&[
+        &format!("listeners=PLAINTEXT://127.0.0.1:{port},SASL_PLAINTEXT://127.0.0.1:{}", port + 1),
+        "inter.broker.listener.name=SASL_PLAINTEXT",
+        "sasl.enabled.mechanisms=SCRAM-SHA-512",
+        "sasl.mechanism.inter.broker.protocol=SCRAM-SHA-512",
+        "listener.name.sasl_plaintext.scram-sha-512.sasl.jaas.config=\
+         org.apache.kafka.common.security.scram.ScramLoginModule required username=node password=word;",
+    ]);
+    fixture.tool(&words("user create node")).stdin("word").succeeds();
+    refuses(&fixture, "user delete node", "replication would stop");
+}
+
+#[test]
 fn acl_changes_report_the_access_that_remains() {
     let (fixture, _) = start("SCRAM-SHA-512");
     let bob = "--principal User:bob --operation Read";

@@ -30,6 +30,14 @@ pub(crate) fn properties(file: Option<&str>) -> Result<Properties, Throwable> {
         .map_err(|error| Throwable::new("java.io.IOException", error.to_string()))
 }
 
+/// Resolves the placeholders in a client's settings. As in Java, they are ordinary text unless `config.providers` is set.
+pub(crate) fn resolved(mut settings: Properties) -> Result<Properties, Throwable> {
+    if settings.get("config.providers").is_some() {
+        settings.resolve_placeholders().map_err(|error| config_exception(error.to_string()))?;
+    }
+    Ok(settings)
+}
+
 /// Checks that `text` is a comma-separated list of `HOST:PORT`. Otherwise returns a usage error.
 pub(crate) fn check_bootstrap(text: &str) -> Outcome {
     if text.trim().is_empty() {
@@ -57,10 +65,7 @@ pub(crate) fn cluster(
     if properties.get("client.id").is_none() {
         properties.set("client.id", client_id);
     }
-    // As in Java, a placeholder is ordinary text unless providers are set.
-    let has_providers = properties.get("config.providers").is_some();
-    let options = (if has_providers { properties.resolve_placeholders() } else { Ok(()) })
-        .and_then(|()| jvm_options::apply(&mut properties, &jvm_options::of_process()))
+    let options = jvm_options::apply(&mut properties, &jvm_options::of_process())
         .and_then(|()| ClientOptions::from_properties(&properties));
     let cluster = options.map_err(|error| config_exception(error.to_string())).and_then(|options| {
         let limit = Duration::from_millis(number(&properties, resolve::TIMEOUT_KEY, 0)?);
@@ -111,6 +116,7 @@ fn warn_once(error: &ClientError) {
 
 /// Creates a tool's admin client, whose operations wait for a broker. Does not connect yet.
 pub(crate) fn admin(properties: Properties, bootstrap: &str, client_id: &str) -> Result<Admin, Throwable> {
+    let properties = resolved(properties)?;
     let limit = api_timeout(&properties)?;
     let cluster = cluster(properties, bootstrap, "KafkaAdminClient", client_id)?;
     Ok(Admin::new(cluster.waiting_for_brokers(limit, warn_once)).with_retry_timeout(limit.min(TRY_MAX)))

@@ -6,7 +6,7 @@ mod options;
 mod send;
 
 use crate::Tool;
-use crate::connect::{check_bootstrap, properties, warn_of_unread};
+use crate::connect::{check_bootstrap, properties, resolved, warn_of_unread};
 use crate::console::Console;
 use crate::end::{Outcome, Stop, caught, usage};
 use crate::options::{Opt, Options};
@@ -119,7 +119,7 @@ fn run(options: &Options, console: &mut Console) -> Outcome {
         bootstrap: options.text_or_empty(&opt::BOOTSTRAP_SERVER)?,
         topic: options.text_or_empty(&opt::TOPIC)?,
         is_sync: options.has(&opt::SYNC),
-        settings,
+        settings: resolved(settings)?,
     };
     send::send(producer, reader, console)
 }

@@ -17,6 +17,7 @@ use indexmap::IndexMap;
 use logging::log_levels;
 use metadata::{ConfigImage, ConfigResource, ConfigResourceKind};
 use model::{ApiError, ErrorCode};
+use network::peer::PeerLogin;
 use node::context::RequestContext;
 use node::responses::entries::Repeats;
 use node::responses::response_budget::ResponseBudget;
@@ -27,10 +28,13 @@ use protocol::messages::describe_configs::{
     DescribeConfigsRequest, DescribeConfigsResource, DescribeConfigsResourceResult, DescribeConfigsResponse,
     DescribeConfigsResult, DescribeConfigsSynonym,
 };
+use security::Mechanism;
 
 use super::config_permissions;
 
 pub(super) const VERSIONS: RangeInclusive<i16> = 0..=4;
+/// The SCRAM user from the broker's JAAS entry, which is otherwise secret. The tools refuse to delete that user.
+const INTER_BROKER_USER: &str = "ottla.inter.broker.scram.user";
 
 pub(super) fn handle(context: &RequestContext, request: DescribeConfigsRequest) -> DescribeConfigsResponse {
     // Each resource is described once, however many entries name it.
@@ -136,7 +140,27 @@ impl Describer<'_> {
             }
             Some(self.row(config))
         };
-        unset.into_iter().filter_map(describe).collect()
+        let is_broker = resource.resource_type == ConfigResourceKind::Broker as i8;
+        let user =
+            (is_broker && named.contains(INTER_BROKER_USER)).then(|| self.row(self.inter_broker_user()));
+        unset.into_iter().filter_map(describe).chain(user).collect()
+    }
+
+    fn inter_broker_user(&self) -> DescribedConfig {
+        let value = match self.context.node.live.peers.brokers.login.as_deref() {
+            Some(PeerLogin::Password { mechanism: Mechanism::Scram(_), user, .. }) => Some(user.clone()),
+            _ => None,
+        };
+        DescribedConfig {
+            name: INTER_BROKER_USER.to_owned(),
+            value,
+            source: ConfigSource::StaticBroker,
+            is_read_only: true,
+            is_sensitive: false,
+            synonyms: Vec::new(),
+            kind: config::key::Kind::String as i8,
+            doc: None,
+        }
     }
 
     fn row(&self, config: DescribedConfig) -> DescribeConfigsResourceResult {

@@ -47,6 +47,12 @@ impl Settings {
         }
     }
 
+    /// Returns the brokers if `-X` names them.
+    pub(crate) fn typed_brokers(&self) -> Option<String> {
+        let is_typed = self.sources.get(BOOTSTRAP_SERVERS).is_some_and(|source| source == "-X");
+        self.properties.get(BOOTSTRAP_SERVERS).filter(|_| is_typed).map(str::to_owned)
+    }
+
     /// Returns a line that explains why the current profile does not apply, if it does not.
     pub fn note_on_skipped_profile(&self) -> Option<String> {
         let name = self.skipped_profile.as_ref()?;

@@ -11,7 +11,7 @@ use super::formatter::{DisplayRecord, Formatter};
 use super::settings::Settings;
 use super::source::{Source, StartPosition};
 use crate::admin::thrown;
-use crate::connect::{block_on_multi_thread, cluster};
+use crate::connect::{block_on_multi_thread, cluster, resolved};
 use crate::console::Console;
 use crate::end::{Outcome, Stop, caught};
 use crate::interrupt::Interrupts;
@@ -33,6 +33,7 @@ pub(super) fn consume(
     bootstrap: &str,
     console: &mut Console,
 ) -> Outcome {
+    let properties = resolved(properties)?;
     let opened = Settings::from_properties(&properties).map_err(Stop::from).and_then(|settings| {
         let to = cluster(properties, bootstrap, "kafka consumer", "console-consumer")?;
         Ok((settings, to))
