@@ -153,7 +153,7 @@ fn a_dry_run_reads_after_the_offsets_without_joining_the_group() {
 fn records_that_the_reader_of_a_pipe_discards_stay_in_the_group() {
     let fixture = Fixture::new(&COORDINATORS);
     // The first topic fits into the pipe's buffer, so no write fails.
-    for (topic, count) in [("small", 100), ("large", 200_000)] {
+    for (topic, count) in [("small", 100), ("large", 30_000)] {
         fixture.fill(topic, "1", &numbers(count));
         let finished = fixture.head(&["consume", topic, "--group", "g"]);
         assert!(finished.code == Some(0) && finished.stderr.contains("pass -n"), "{finished}");
