@@ -196,8 +196,8 @@ pub(super) const FOREIGN_OPTIONS: &[ForeignOption] = &[
     on(ACLS, "--allow-principal --deny-principal --allow-host --deny-host", Advice("use --principal and --host, with --allow or --deny to select one kind")),
     on(ACLS, "--topic --group --transactional-id --resource-pattern-type", Advice("use --resource TYPE:NAME, or 'TYPE:PREFIX*' for a prefix")),
     on(ACLS, "--producer --consumer", Advice("name each operation with --operation, such as Write, Read and Describe")),
-    on("user create", "--password --new-password", Advice("the new password is read from stdin, so that it stays out of the shell's history")),
-    on("user create", "-p", Advice("it takes the name of an existing profile; the new password is read from stdin")).when(is_no_profile),
+    on("user create|user passwd", "--password --new-password", Advice("the new password is read from stdin, so that it stays out of the shell's history")),
+    on("user create|user passwd", "-p", Advice("it takes the name of an existing profile; the new password is read from stdin")).when(is_no_profile),
     // Others
     on("client-metrics list|client-metrics set|client-metrics delete", "--name", Name("{}")),
     on("feature upgrade|feature downgrade|feature disable", "--feature", Value("{}")),
