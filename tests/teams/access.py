@@ -86,7 +86,7 @@ def owners_serve_themselves(cluster: SharedCluster, provider: Provider) -> Shell
     owner.says("config set group:pay.queue errors.deadletterqueue.topic.name=dlq.pay.queue")
     owner.says("acl create --principal Role:fraud --operation Read --resource topic:pay.*")
     for outside in ("topic:*", "topic:pay*", "cluster", "topic:pay.orders --deny"):
-        owner.refuses(f"acl create --principal User:alice --operation Read --resource {outside}", "start with pay.")
+        owner.refuses(f"acl create --principal User:alice --operation Describe --resource {outside}", "start with pay.")
     assert "ops-" not in owner.says("acl list") and "fraud" not in owner.says("role list")
     owner.refuses("acl delete --principal User:eve --yes", "only ACLs that allow")
     owner.refuses("acl delete --principal Role:payments --yes", "not those of the owners")

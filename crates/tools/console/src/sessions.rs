@@ -330,6 +330,10 @@ mod tests {
             false
         }
 
+        fn is_subject_to_acls(&self, _: &Principal) -> bool {
+            false
+        }
+
         fn is_barred(&self, _: IpAddr) -> bool {
             false
         }
