@@ -82,7 +82,7 @@ fn pages_explain_what_acls_hide_or_deny() {
     }
     for page in [MESSAGES, "/users", "/acls", "/log-dirs", "/quorum"] {
         visit.go(page);
-        assert_denied(&mut visit, ".notice");
+        assert_denied(&mut visit);
     }
 
     allow("describe");
@@ -98,17 +98,15 @@ fn pages_explain_what_acls_hide_or_deny() {
     visit.click(".messages summary");
     visit.sees(".message", "secret order");
     visit.click(".resend");
-    // The preview or the write is refused.
-    visit.find("dialog :is(.main, .notice.bad)");
-    visit.browser.run("document.querySelector('dialog .main')?.click()");
-    assert_denied(&mut visit, "dialog .notice.bad");
+    visit.sees("dialog .notice.bad", "you need the Write permission on topic orders");
+    assert_eq!(visit.count("dialog .main"), 0);
     assert_eq!(admin.get(MESSAGES)["messages"].as_array().unwrap().len(), 1);
 }
 
 /// Checks that a denial is a sentence, without an error code or a repeated subject.
-fn assert_denied(visit: &mut Visit, selector: &str) {
-    visit.sees(selector, "not authorized");
-    let element = visit.find(selector);
+fn assert_denied(visit: &mut Visit) {
+    visit.sees(".notice", "not authorized");
+    let element = visit.find(".notice");
     let text = visit.browser.run(&format!("{element}.innerText"));
     let is_raw = visit.browser.run(&format!(r"/[A-Z]_[A-Z]|\b([\w -]+): \1:/.test({text})"));
     assert_eq!(is_raw, false, "{text}");
