@@ -71,3 +71,44 @@ fn an_existing_topic_is_compared_with_the_requested_one() {
         "t exists, but differs: it has 2 partitions, not 3; cleanup.policy is delete, not compact\n"
     );
 }
+
+#[test]
+fn a_plan_takes_what_the_user_cannot_see_into_account() {
+    let fixture = Fixture::new(&[
+        "listeners=SASL_PLAINTEXT://127.0.0.1:0",
+        "sasl.enabled.mechanisms=PLAIN",
+        "listener.name.sasl_plaintext.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule \
+         required user_admin=\"admin\" user_ops=\"ops\";",
+        "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+        "super.users=User:admin",
+    ]);
+    let run = |user: &str, line: &str| {
+        let login = "-X security.protocol=SASL_PLAINTEXT -X sasl.mechanism=PLAIN";
+        let line = format!("{line} {login} -X sasl.username={user} -X sasl.password={user}");
+        fixture.tool(&line.split(' ').collect::<Vec<_>>())
+    };
+    for line in [
+        "topic create seen hidden -n 1",
+        "acl create --principal User:ops --operation All --resource cluster --resource topic:seen",
+        "acl create --principal User:ops --operation AlterConfigs --resource topic:hidden",
+    ] {
+        run("admin", line).succeeds();
+    }
+    let mut producer = run("admin", "produce seen --txn transfer").spawn_with_input();
+    writeln!(producer.stdin.as_mut().unwrap(), "debit").unwrap();
+    until("the transaction is open", || {
+        run("admin", "txn producers seen -o json").stdout().contains("\"open_since_offset\":0")
+    });
+    for (line, code, reason) in [
+        ("txn abort seen --yes", 1, "Describe permission on all transactional ids"),
+        ("config set topic:hidden retention.ms=1d", 2, "Failed to check which records this deletes"),
+        ("config set brokers log.retention.ms=1d", 2, "Topics whose settings you may not describe"),
+    ] {
+        let finished = run("ops", line).fails();
+        assert!(finished.code == Some(code) && finished.stderr.contains(reason), "{line}: {finished}");
+    }
+    run("ops", "config set topic:hidden retention.ms=30d").succeeds();
+    run("ops", "config set brokers log.retention.ms=30d").succeeds();
+    drop(producer.stdin.take());
+    assert!(producer.wait().unwrap().success());
+}

@@ -65,7 +65,7 @@ fn impossible_undelete_is_rejected_with_the_reason() {
     fixture.stdout_of(&["topic", "create", "twice"]);
     let id = fixture.json(&["topic", "undelete", "--list"]).0["items"][0]["id"].as_str().unwrap().to_owned();
     let taken = fixture.fails(&["topic", "undelete", &id], 1);
-    assert!(taken.stderr.contains("Topic 'twice' already exists."), "{taken}");
+    assert!(taken.stderr.contains("topic twice already exists."), "{taken}");
 }
 
 #[test]

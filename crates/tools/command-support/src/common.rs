@@ -79,18 +79,6 @@ impl Session {
         }
         Ok(!dry_run)
     }
-
-    /// Asks for confirmation of a destructive action. Returns whether to proceed, which is false with
-    /// `--dry-run`.
-    pub fn confirm_destructive(&self, prompt: &str) -> Result<bool, Failure> {
-        if self.common.dry_run {
-            return Ok(false);
-        }
-        if !self.common.yes {
-            confirm(prompt)?;
-        }
-        Ok(true)
-    }
 }
 
 impl Common {

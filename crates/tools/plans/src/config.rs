@@ -10,7 +10,7 @@ use client::{ClientError, Cluster, Topic};
 
 use crate::effect;
 use crate::{Plan, Reader, Settings};
-use effects::Transition;
+use effects::{Change, Transition};
 
 #[derive(Debug, Default)]
 pub struct ConfigChange {
@@ -98,7 +98,7 @@ async fn of_topic(
     }
     cluster.forget_topic(name);
     // The controller knows the topic, but this broker may not yet.
-    let topic = cluster.await_topic(name).await?;
+    let topic = cluster.await_topic(name).await;
     let settings = Settings::of_topic(cluster, name).await?;
     for (key, _, value) in changes {
         after.insert(key.clone(), value.clone().or_else(|| settings.inherited(key)));
@@ -109,7 +109,13 @@ async fn of_topic(
             *value = defaults::of_topics(&broker, key);
         }
     }
-    Ok(vec![Transition { topic: Topic::clone(&topic), before: settings, after: after.clone() }])
+    let change = Change { before: settings, after: after.clone() };
+    match topic {
+        Ok(topic) => Ok(vec![Transition { topic: Topic::clone(&topic), change }]),
+        // AlterConfigs does not imply Describe, which a harmless change does not need.
+        Err(error) if change.may_delete() => Err(error),
+        Err(_) => Ok(Vec::new()),
+    }
 }
 
 #[test]

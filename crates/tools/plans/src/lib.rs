@@ -23,6 +23,7 @@ mod plan;
 mod protection;
 pub mod quota;
 mod readers;
+mod refusal;
 pub mod reset;
 pub mod retention;
 mod settings;
@@ -34,7 +35,8 @@ pub mod user;
 mod words;
 
 pub use permission::{Permission, denied_topics};
-pub use plan::{Plan, Refusal};
+pub use plan::Plan;
 pub use readers::Reader;
+pub use refusal::Refusal;
 pub use security::acl::Operation;
 pub use settings::Settings;

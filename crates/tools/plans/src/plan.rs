@@ -3,7 +3,8 @@
 use client::{ClientError, Cluster};
 use model::ErrorCode;
 
-use crate::Permission;
+use crate::words::capitalized;
+use crate::{Permission, Refusal};
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Plan {
@@ -14,15 +15,6 @@ pub struct Plan {
     /// Consequences that destroy nothing, as sentences.
     pub warnings: Vec<String>,
     pub refusal: Option<Refusal>,
-}
-
-/// The reason why a change is not possible now.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Refusal {
-    /// The code that the brokers would return, or the nearest one.
-    pub code: ErrorCode,
-    /// The reason and the fix, in lower case and without a final period.
-    pub message: String,
 }
 
 impl Plan {
@@ -80,16 +72,4 @@ impl Plan {
     pub fn question(&self) -> String {
         format!("{}?", capitalized(&self.action))
     }
-}
-
-impl Refusal {
-    #[must_use]
-    pub fn sentence(&self) -> String {
-        format!("{}.", capitalized(&self.message))
-    }
-}
-
-fn capitalized(text: &str) -> String {
-    let mut characters = text.chars();
-    characters.next().into_iter().flat_map(char::to_uppercase).chain(characters).collect()
 }

@@ -47,7 +47,7 @@ impl Settings {
         value.as_deref().map(str::to_owned)
     }
 
-    #[cfg(test)]
+    /// Returns settings with these values, and no sources.
     pub(crate) fn with(pairs: &[(&str, &str)]) -> Self {
         let config = |(key, value): &(&str, &str)| DescribeConfigsResourceResult {
             name: (*key).into(),

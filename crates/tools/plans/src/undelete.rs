@@ -13,7 +13,7 @@ pub async fn plan(cluster: &Cluster, topic: &DeletedTopic) -> Result<Plan, Clien
     if let Err(error) = deleted_topics::bring_back(cluster, topic, true).await {
         match error.code() {
             Some(code @ ErrorCode::TopicAlreadyExists) => {
-                plan.refuse(code, format!("another topic is named {name} now; delete it first"));
+                plan.refuse(code, format!("another topic {name} already exists. Delete it first"));
             }
             Some(code @ ErrorCode::TopicAuthorizationFailed) => {
                 plan.refuse(code, format!("you need the Create and Delete permissions on topic {name}"));

@@ -22,3 +22,8 @@ pub(crate) fn list<T: ToString>(items: impl IntoIterator<Item = T>) -> String {
         more => format!("{} and {more} more", named.join(", ")),
     }
 }
+
+pub(crate) fn capitalized(text: &str) -> String {
+    let mut characters = text.chars();
+    characters.next().into_iter().flat_map(char::to_uppercase).chain(characters).collect()
+}

@@ -6,7 +6,7 @@ use client::admin::configs::{self, Details, KeyChange, Resource, ResourceKind};
 use client::{ClientError, Cluster, Topics};
 use config::ConfigSource;
 
-use super::effects::{KEYS, Transition};
+use super::effects::{Change, KEYS, POLICY, Transition};
 use crate::{Permission, Plan, Settings};
 
 /// Returns the value of a topic's `key` if the topic does not set it, according to a broker's settings.
@@ -60,16 +60,20 @@ pub(super) async fn transitions(
     let layer = if only.is_some() { ConfigSource::DynamicBroker } else { ConfigSource::DynamicDefaultBroker };
     let ids: Vec<i32> =
         only.map_or_else(|| metadata.brokers.iter().map(|it| it.id.0).collect(), |id| vec![id]);
+    let mut may_delete = false;
     // A broker with a value of its own is not affected. Any other one can come to lead a partition.
     let mut defaults: BTreeMap<String, Option<String>> = BTreeMap::new();
     for id in ids {
         let broker = Settings::of(cluster, Resource::new(ResourceKind::Broker, &id.to_string())).await?;
+        let mut after_all = BTreeMap::new();
         for key in &keys {
             let after = resolve(key, |name| changed(&broker, name, layer, changes));
             if after != of_topics(&broker, key) {
-                defaults.entry((*key).to_owned()).or_insert(after);
+                defaults.entry((*key).to_owned()).or_insert_with(|| after.clone());
+                after_all.insert((*key).to_owned(), after);
             }
         }
+        may_delete |= may_delete_somewhere(&broker, &after_all);
     }
     if defaults.is_empty() {
         return Ok(Vec::new());
@@ -89,17 +93,26 @@ pub(super) async fn transitions(
         };
         let mut after = defaults.clone();
         after.retain(|key, _| before.own(key).is_none());
-        transitions.push(Transition { topic, before, after });
+        transitions.push(Transition { topic, change: Change { before, after } });
     }
-    if is_incomplete && keys.iter().any(|key| super::effects::may_delete(key)) {
+    if is_incomplete && may_delete {
         plan.destroys("Topics whose settings you may not describe can inherit this too, and lose records.");
     }
     Ok(transitions)
 }
 
+/// Returns whether new defaults can delete records of a topic whose own settings are unknown.
+fn may_delete_somewhere(broker: &Settings, after: &BTreeMap<String, Option<String>>) -> bool {
+    let defaults: Vec<(&str, String)> =
+        KEYS.into_iter().filter_map(|key| Some((key, of_topics(broker, key)?))).collect();
+    let mut before: Vec<(&str, &str)> = defaults.iter().map(|(key, value)| (*key, value.as_str())).collect();
+    before.push((POLICY, "compact,delete"));
+    after.contains_key(POLICY)
+        || Change { before: Settings::with(&before), after: after.clone() }.may_delete()
+}
+
 #[cfg(test)]
 mod tests {
-    use client::admin::configs::Change;
     use protocol::messages::describe_configs::DescribeConfigsSynonym;
 
     use super::*;
@@ -128,7 +141,7 @@ mod tests {
         };
         broker.0.get_mut(KEY).unwrap().synonyms.push(own);
         let after = |layer, value: Option<&str>| {
-            let changes = [(KEY.to_owned(), Change::Set, value.map(str::to_owned))];
+            let changes = [(KEY.to_owned(), configs::Change::Set, value.map(str::to_owned))];
             resolve("retention.ms", |name| changed(&broker, name, layer, &changes)).unwrap()
         };
         assert_eq!(after(ConfigSource::DynamicDefaultBroker, Some("5")), "9");

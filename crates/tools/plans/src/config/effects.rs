@@ -15,7 +15,7 @@ use crate::timing::BRIEFLY;
 use crate::words::{NAMED_MAX, records};
 use crate::{Plan, Settings};
 
-const POLICY: &str = "cleanup.policy";
+pub(super) const POLICY: &str = "cleanup.policy";
 const COMPACTION_LAG: &str = "min.compaction.lag.ms";
 const REMOTE: &str = "remote.storage.enable";
 const UNCLEAN: &str = "unclean.leader.election.enable";
@@ -36,6 +36,11 @@ pub(super) fn may_delete(key: &str) -> bool {
 #[derive(Clone, Debug)]
 pub(super) struct Transition {
     pub(super) topic: Topic,
+    pub(super) change: Change,
+}
+
+#[derive(Clone, Debug)]
+pub(super) struct Change {
     pub(super) before: Settings,
     /// The new values of the changed keys. `None` is a value that is not known.
     pub(super) after: BTreeMap<String, Option<String>>,
@@ -45,7 +50,7 @@ pub(super) struct Transition {
 pub(super) async fn assess(cluster: &Cluster, transitions: &[Transition], change: &mut ConfigChange) {
     let mut effects = Plan::default();
     transitions.iter().for_each(|transition| transition.assess_replication(&mut effects));
-    let deleting: Vec<&Transition> = transitions.iter().filter(|it| it.may_delete()).collect();
+    let deleting: Vec<&Transition> = transitions.iter().filter(|it| it.change.may_delete()).collect();
     let topics: Vec<Topic> = deleting.iter().map(|it| it.topic.clone()).collect();
     let all_ranges = logs::ranges(cluster, &topics).await;
     let mut tightenings = Vec::new();
@@ -53,12 +58,12 @@ pub(super) async fn assess(cluster: &Cluster, transitions: &[Transition], change
         if logs::count(&ranges) > 0 || ranges.len() < transition.topic.partitions.len() {
             transition.assess_records(cluster, &ranges, &mut effects).await;
         }
-        if transition.is_stricter() {
-            let is_tiered = is_true(transition.before.text(REMOTE));
+        if transition.change.is_stricter() {
+            let is_tiered = is_true(transition.change.before.text(REMOTE));
             tightenings.push(Tightening {
                 topic: transition.topic.clone(),
                 ranges,
-                after: transition.retention(),
+                after: transition.change.retention(),
                 is_tiered,
             });
         }
@@ -94,7 +99,7 @@ fn is_true(value: Option<&str>) -> bool {
     value.is_some_and(|value| value.trim().eq_ignore_ascii_case("true"))
 }
 
-impl Transition {
+impl Change {
     /// Returns the new value of `key`, or the old one if the new one is not known.
     fn value(&self, key: &str) -> Option<&str> {
         self.after.get(key).and_then(Option::as_deref).or_else(|| self.before.text(key))
@@ -137,34 +142,36 @@ impl Transition {
         DELETING.into_iter().find(|key| self.after.get(*key).is_some_and(Option::is_none))
     }
 
-    fn may_delete(&self) -> bool {
+    pub(super) fn may_delete(&self) -> bool {
         self.is_stricter()
             || self.starts_compacting()
             || self.compacts_sooner()
             || self.deletes_remote()
             || self.unknown_key().is_some()
     }
+}
 
+impl Transition {
     /// Adds the losses, other than by retention, of a topic that has records.
     async fn assess_records(&self, cluster: &Cluster, ranges: &Ranges, plan: &mut Plan) {
         let name = &self.topic.name;
-        if let Some(key) = self.unknown_key() {
+        if let Some(key) = self.change.unknown_key() {
             plan.destroys(format!(
                 "You may not read the brokers' default for {key}, which can delete records of topic {name}."
             ));
         }
-        if self.starts_compacting() {
+        if self.change.starts_compacting() {
             plan.destroys(format!(
                 "Compaction will keep only the latest record of each key among the {} of topic {name}. Records without a key \
                  will be deleted, and new ones refused.",
                 records(logs::count(ranges))
             ));
-        } else if self.compacts_sooner() {
+        } else if self.change.compacts_sooner() {
             plan.destroys(format!(
                 "Compaction will delete replaced records of topic {name} that {COMPACTION_LAG} keeps now."
             ));
         }
-        if self.deletes_remote() {
+        if self.change.deletes_remote() {
             let partitions: Vec<_> = ranges.keys().map(|index| (name.to_string(), *index)).collect();
             let local_starts = logs::find(cluster, &partitions, OffsetSpec::EarliestLocal, BRIEFLY).await;
             let remote = ranges
@@ -181,13 +188,15 @@ impl Transition {
     fn assess_replication(&self, plan: &mut Plan) {
         let Topic { name, partitions, .. } = &self.topic;
         let leaderless = partitions.iter().filter(|it| it.leader.is_none()).count();
-        if leaderless > 0 && is_true(self.value(UNCLEAN)) && !is_true(self.before.text(UNCLEAN)) {
+        if leaderless > 0 && is_true(self.change.value(UNCLEAN)) && !is_true(self.change.before.text(UNCLEAN))
+        {
             plan.destroys(format!(
                 "In {} of topic {name}, a replica that lacks acknowledged records can now become the leader, which loses them.",
                 plural(leaderless, "offline partition")
             ));
         }
-        let raised = self.number(MIN_ISR).filter(|min_isr| Some(*min_isr) > self.before.number(MIN_ISR));
+        let raised =
+            self.change.number(MIN_ISR).filter(|min_isr| Some(*min_isr) > self.change.before.number(MIN_ISR));
         let Some(min_isr) = raised.and_then(|min_isr| usize::try_from(min_isr).ok()) else { return };
         // A broker caps min.insync.replicas at the number of replicas.
         let short = partitions.iter().filter(|it| it.isr.len() < min_isr.min(it.replicas.len())).count();
@@ -206,23 +215,10 @@ impl Transition {
 
 #[cfg(test)]
 mod tests {
-    use model::{ErrorCode, Uuid};
-
     use super::*;
 
-    fn transition(before: &[(&str, &str)], key: &str, new: Option<&str>) -> Transition {
-        let topic = Topic {
-            name: "t".into(),
-            id: Uuid::ZERO,
-            is_internal: false,
-            error: ErrorCode::None,
-            partitions: Vec::new(),
-        };
-        Transition {
-            topic,
-            before: Settings::with(before),
-            after: [(key.to_owned(), new.map(str::to_owned))].into(),
-        }
+    fn transition(before: &[(&str, &str)], key: &str, new: Option<&str>) -> Change {
+        Change { before: Settings::with(before), after: [(key.to_owned(), new.map(str::to_owned))].into() }
     }
 
     #[test]

@@ -1,7 +1,6 @@
 // The dialog in which a change is previewed, confirmed and applied.
 
 import { el, text } from '/assets/dom.js';
-import { plural } from '/assets/format.js';
 import { gapList, notice, openDialog, table, terminal } from '/assets/parts.js';
 import { Submission } from '/assets/submission.js';
 
