@@ -22,8 +22,13 @@ pub(super) async fn run(
     let mut previews = previews.unwrap_or_default();
     previews.retain(|preview| preview.error_code != ErrorCode::ElectionNotNeeded.code());
     // A partition that loses its leader during the question was not confirmed.
-    let leaderless: Vec<_> = previews.iter().map(|it| (it.topic.to_string(), it.partition)).collect();
-    let wanted = if is_known { &leaderless } else { wanted };
+    let mut leaderless: Vec<_> = previews.iter().map(|it| (it.topic.to_string(), it.partition)).collect();
+    for (topic, index) in wanted.iter().filter(|_| !is_known) {
+        if cluster.topic(topic).await?.partition(*index).is_some_and(|it| it.leader.is_none()) {
+            leaderless.push((topic.clone(), *index));
+        }
+    }
+    let wanted = &leaderless;
     if wanted.is_empty() {
         return Ok(None);
     }
