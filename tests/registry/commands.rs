@@ -182,7 +182,13 @@ fn principal_is_that_of_the_connection_or_of_the_http_credentials() {
     ]);
     let register = format!("schema register orders-value {}", fixture.file("order.avsc", ORDER));
     let sasl = "-X security.protocol=SASL_PLAINTEXT -X sasl.password=secret -X sasl.username";
-    fixture.expect(&format!("{register} {sasl}=bob"), 1, "error 403");
+    for option in ["--yes", "--dry-run"] {
+        fixture.expect(
+            &format!("{register} {option} {sasl}=bob"),
+            1,
+            "denied: you need the Write permission on topic orders",
+        );
+    }
     fixture.expect(&format!("{register} {sasl}=admin"), 0, "registered");
     fixture.use_http();
     fixture.expect("schema list", 1, "basic.auth.user.info");

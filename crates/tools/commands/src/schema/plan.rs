@@ -32,7 +32,9 @@ pub(super) async fn require(
     let permission =
         topic_of(scope).map_or(Permission::Cluster(operation), |topic| Permission::Topic(operation, topic));
     let refusal = if registry.is_built_in() { permission.refusal(&session.cluster).await } else { None };
-    refusal.map_or(Ok(()), |refusal| Err(Failure::new("REGISTRY_AUTHORIZATION_FAILED", refusal.message)))
+    refusal.map_or(Ok(()), |refusal| {
+        Err(Failure::new("REGISTRY_AUTHORIZATION_FAILED", format!("access is denied: {}", refusal.message)))
+    })
 }
 
 /// Like [`require`], and also fails if the scope is read-only. Returns its mode, unless the user may not read that.
