@@ -156,7 +156,8 @@ async fn the_last_record_of_a_file_does_not_wait_for_the_next_file() {
     let [file, pipe] = ["file", "pipe"].map(|name| dir.path().join(name));
     std::fs::write(&file, "a\nb").unwrap();
     assert!(std::process::Command::new("mkfifo").arg(&pipe).status().unwrap().success());
-    let mut records = input(&format!("--file {} --file {}", file.display(), pipe.display())).spawn();
+    let mut records =
+        Arc::new(input(&format!("--file {} --file {}", file.display(), pipe.display()))).spawn();
     for expected in ["~=a", "~=b"] {
         let next = tokio::time::timeout(std::time::Duration::from_secs(10), records.next()).await;
         let record = next.unwrap().ok().flatten().unwrap().record;
@@ -371,7 +372,7 @@ async fn types_are_inferred_from_all_files_and_pipes() {
     std::fs::write(&file, "zip,n\n10115,1\n").unwrap();
     assert!(std::process::Command::new("mkfifo").arg(&pipe).status().unwrap().success());
     let mut records =
-        input(&format!("--csv --infer-types -f {} -f {}", file.display(), pipe.display())).spawn();
+        Arc::new(input(&format!("--csv --infer-types -f {} -f {}", file.display(), pipe.display()))).spawn();
     std::fs::write(&pipe, "n,zip\n2,01067\n").unwrap();
     for expected in [r#"~={"zip":"10115","n":1}"#, r#"~={"n":2,"zip":"01067"}"#] {
         assert_eq!(shown(&[records.next().await.unwrap().unwrap().record]), [expected]);
