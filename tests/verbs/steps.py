@@ -155,6 +155,7 @@ def damage(scene: Scene) -> None:
 def unknown_object(scene: Scene) -> None:
     """Puts a segment of a topic that the cluster has never had into tiered storage, and adds the fact `unknown object`."""
     scene.play(["topic create @-tiered --set remote.storage.enable=true", "+topic @-tiered"])
+    wait_for((scene.session.home("remote") / "ottla-cluster-id").exists, lambda: "the brokers to claim the store")
     directory = scene.session.home("remote") / f"{scene.name}-{'A' * 21}Q/0"
     directory.mkdir(parents=True)
     (directory / f"{0:020}-{'B' * 21}Q.log").write_bytes(b"records")
