@@ -63,6 +63,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
     (
         "record-commands",
         &[
+            "platform",
             "config",
             "model",
             "client",

@@ -23,6 +23,7 @@ pub mod limits;
 pub mod mapping;
 pub mod memory;
 pub mod mounts;
+pub mod pipe;
 pub mod port_holder;
 pub mod process;
 pub mod process_stat;

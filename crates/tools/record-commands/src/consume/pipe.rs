@@ -85,6 +85,6 @@ impl Pipe {
     }
 
     fn buffered(&self) -> u64 {
-        rustix::io::ioctl_fionread(&self.sender).unwrap_or(0)
+        platform::pipe::unread_bytes(&self.sender)
     }
 }
