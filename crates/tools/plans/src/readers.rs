@@ -7,7 +7,7 @@ use client::{ClientError, Cluster};
 use protocol::messages::list_groups::ListedGroup;
 
 use crate::Plan;
-use crate::logs::{self, Ranges};
+use crate::logs::Ranges;
 use crate::timing::{BRIEFLY, briefly};
 use crate::words::{list, records};
 
@@ -27,7 +27,14 @@ pub(crate) struct Readers(HashMap<String, BTreeMap<String, Position>>);
 #[derive(Debug, Default)]
 struct Position {
     state: String,
-    next: BTreeMap<i32, i64>,
+    partitions: BTreeMap<i32, Next>,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Next {
+    offset: i64,
+    /// A share group's unfinished records. It may have finished some beyond `offset`.
+    lag: Option<u64>,
 }
 
 impl Readers {
@@ -45,7 +52,7 @@ impl Readers {
         let committed = groups::offsets_of_all(cluster, &names, BRIEFLY).await;
         for (group, offsets) in others.iter().zip(committed) {
             for found in offsets.unwrap_or_default() {
-                readers.add(&found.topic, group, found.partition, found.offset);
+                readers.add(&found.topic, group, found.partition, Next { offset: found.offset, lag: None });
             }
         }
         let names: Vec<&str> = queues.iter().map(|group| &*group.group_id).collect();
@@ -53,18 +60,19 @@ impl Readers {
         for (group, topics) in queues.iter().zip(started) {
             for topic in topics.unwrap_or_default() {
                 for found in &topic.partitions {
-                    readers.add(&topic.topic_name, group, found.partition_index, found.start_offset);
+                    let next = Next { offset: found.start_offset, lag: found.lag.try_into().ok() };
+                    readers.add(&topic.topic_name, group, found.partition_index, next);
                 }
             }
         }
         Ok(readers)
     }
 
-    fn add(&mut self, topic: &str, group: &ListedGroup, partition: i32, next: i64) {
+    fn add(&mut self, topic: &str, group: &ListedGroup, partition: i32, next: Next) {
         let groups = self.0.entry(topic.to_owned()).or_default();
         let position = groups.entry(group.group_id.to_string()).or_default();
         position.state = group.group_state.to_string();
-        position.next.insert(partition, next);
+        position.partitions.insert(partition, next);
     }
 
     /// Returns the topic's groups, each with the number of records in `deleted` that it has not read.
@@ -72,17 +80,19 @@ impl Readers {
         let reader = |(group, position): (&String, &Position)| Reader {
             group: group.clone(),
             state: position.state.clone(),
-            unread: unread(deleted, &position.next),
+            unread: unread(deleted, &position.partitions),
         };
         self.0.get(topic).into_iter().flatten().map(reader).collect()
     }
 }
 
-fn unread(deleted: &Ranges, next: &BTreeMap<i32, i64>) -> u64 {
-    let rest = |(index, offset): (&i32, &i64)| {
-        deleted.get(index).map(|range| (*index, range.start.max(*offset)..range.end))
+fn unread(deleted: &Ranges, partitions: &BTreeMap<i32, Next>) -> u64 {
+    let rest = |(index, next): (&i32, &Next)| {
+        let range = deleted.get(index)?;
+        let count = u64::try_from(range.end.saturating_sub(range.start.max(next.offset))).ok()?;
+        Some(next.lag.map_or(count, |lag| lag.min(count)))
     };
-    logs::count(&next.iter().filter_map(rest).collect())
+    partitions.iter().filter_map(rest).fold(0, u64::saturating_add)
 }
 
 /// Returns a sentence, with a leading space, about the groups that lose unread records, or nothing.
@@ -97,6 +107,7 @@ pub(crate) fn loss(readers: &[Reader]) -> String {
 #[test]
 fn unread_records_are_counted_within_the_deleted_offsets() {
     let ranges = Ranges::from([(0, 10..20), (1, 0..5), (2, 0..7)]);
-    assert_eq!(logs::count(&ranges), 22);
-    assert_eq!(unread(&ranges, &BTreeMap::from([(0, 3), (1, 9), (2, 6), (3, 0)])), 11);
+    assert_eq!(crate::logs::count(&ranges), 22);
+    let next = |lag| (0..).zip([3, 9, 6, 0].map(|offset| Next { offset, lag })).collect();
+    assert_eq!([None, Some(4)].map(|lag| unread(&ranges, &next(lag))), [11, 5]);
 }
