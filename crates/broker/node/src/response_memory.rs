@@ -141,9 +141,10 @@ mod tests {
     use super::*;
 
     const MIB: usize = 1 << 20;
+    const BYTES_MAX: usize = 64 * MIB;
 
     fn memory() -> ResponseMemory {
-        ResponseMemory::new(&MemoryBudget::new(1 << 30, None))
+        ResponseMemory::new(&MemoryBudget::new(8 * BYTES_MAX, None))
     }
 
     /// Returns ten batches of slightly more than 1 MiB each.
