@@ -69,7 +69,7 @@ impl Pieces {
         !self.parts.is_empty()
     }
 
-    async fn next(&mut self) -> Option<Part> {
+    async fn next(&mut self, progress: &impl Fn()) -> Option<Part> {
         let piece = match self.parts.front_mut()? {
             Part::Bytes(bytes) if bytes.len() > TURN_BYTES => Part::Bytes(bytes.split_to(TURN_BYTES)),
             Part::Slice(slice) if slice.len() > TURN_BYTES => {
@@ -80,6 +80,7 @@ impl Pieces {
         };
         if self.turn_bytes >= TURN_BYTES {
             self.turn_bytes = 0;
+            progress();
             tokio::task::yield_now().await;
         }
         self.turn_bytes += piece.len();
@@ -123,7 +124,7 @@ impl Response {
     }
 
     /// Sends the whole frame. On `Ok`, the kernel has accepted every byte. Calls `progress` when a blocked
-    /// socket accepts more bytes, and when a part has been read from disk.
+    /// socket accepts more bytes, when a part has been read from disk, and after each turn.
     ///
     /// # Errors
     /// Fails on a socket or segment file error. The frame is then incomplete and the connection must close.
@@ -140,7 +141,7 @@ impl Response {
         let small = self.parts.iter().map(Part::len).filter(|len| *len < SENDFILE_MIN);
         let mut gathered = Vec::with_capacity(small.sum::<usize>().min(GATHERED_BYTES + SENDFILE_MIN));
         let mut pieces = Pieces::new(self.parts);
-        while let Some(part) = pieces.next().await {
+        while let Some(part) = pieces.next(&progress).await {
             let is_small = part.len() < SENDFILE_MIN;
             if !is_small || gathered.len() >= GATHERED_BYTES {
                 send_bytes(stream, &gathered, true, &progress).await?;
@@ -160,7 +161,7 @@ impl Response {
 impl Response {
     async fn send_encrypted(self, stream: &TlsStream, progress: impl Fn()) -> io::Result<()> {
         let mut pieces = Pieces::new(self.parts);
-        while let Some(part) = pieces.next().await {
+        while let Some(part) = pieces.next(&progress).await {
             match part {
                 Part::Bytes(bytes) => stream.send(&bytes, pieces.has_more(), &progress).await?,
                 Part::Slice(slice) => send_slice_encrypted(stream, &slice, &progress).await?,
@@ -350,7 +351,7 @@ mod tests {
         let mut pieces = Pieces::new(parts);
         let other = tokio::spawn(async {});
         let mut sent = Vec::new();
-        while let Some(piece) = pieces.next().await {
+        while let Some(piece) = pieces.next(&|| {}).await {
             assert_eq!(other.is_finished(), !sent.is_empty());
             assert!((1..=TURN_BYTES).contains(&piece.len()));
             match piece {
