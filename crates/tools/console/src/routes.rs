@@ -304,7 +304,9 @@ async fn change(user: &User, path: &[&str], body: &[u8]) -> Result<Page, Failure
         ["acls", "delete"] => acls::delete(user, parse(body)?).await,
         ["acls", "delete", "preview"] => acls::preview_deletion(user, parse(body)?).await,
         ["users"] => users::set_password(user, users::PasswordVerb::Create, parse(body)?).await,
-        ["users", "preview"] => users::preview_password(user, users::PasswordVerb::Create, parse(body)?).await,
+        ["users", "preview"] => {
+            users::preview_password(user, users::PasswordVerb::Create, parse(body)?).await
+        }
         ["passwords"] => users::set_password(user, users::PasswordVerb::Change, parse(body)?).await,
         ["passwords", "preview"] => {
             users::preview_password(user, users::PasswordVerb::Change, parse(body)?).await
