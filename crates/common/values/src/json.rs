@@ -63,7 +63,7 @@ pub fn unescape_exactly(json: &str) -> Option<Cow<'_, str>> {
 
 fn unescape_or(json: &str, mut unpaired: impl FnMut() -> char) -> Cow<'_, str> {
     let mut rest = json.get(1..json.len().saturating_sub(1)).unwrap_or_default();
-    if !rest.contains('\\') {
+    if rest.bytes().all(|byte| byte != b'\\') {
         return rest.into();
     }
     let mut text = String::with_capacity(rest.len());
@@ -102,6 +102,24 @@ pub fn scalar_length(text: &str) -> Result<usize, usize> {
     scanner.scalar().map(|()| scanner.at).ok_or(scanner.at)
 }
 
+/// Returns the number of bytes before the first quote, backslash or control character. Examines eight at a time.
+#[inline]
+fn plain_length(bytes: &[u8]) -> usize {
+    const ONES: u64 = u64::MAX / 0xff;
+    // Sets the high bit of the first byte that is less than `limit`, and of no earlier one.
+    let below = |word: u64, limit: u8| word.wrapping_sub(ONES * u64::from(limit)) & !word & ONES << 7;
+    let equal = |word: u64, byte: u8| below(word ^ (ONES * u64::from(byte)), 1);
+    let (words, rest) = bytes.as_chunks::<8>();
+    for (index, word) in words.iter().enumerate() {
+        let word = u64::from_le_bytes(*word);
+        let found = equal(word, b'"') | equal(word, b'\\') | below(word, b' ');
+        if found != 0 {
+            return index * 8 + found.trailing_zeros() as usize / 8;
+        }
+    }
+    words.len() * 8 + rest.iter().take_while(|byte| !matches!(byte, b'"' | b'\\' | ..b' ')).count()
+}
+
 /// Checks and skips tokens. Its methods return `None` at a syntax error.
 struct Scanner<'a> {
     text: &'a str,
@@ -109,16 +127,23 @@ struct Scanner<'a> {
 }
 
 impl<'a> Scanner<'a> {
+    #[inline]
     fn rest(&self) -> &'a [u8] {
         self.text.as_bytes().get(self.at..).unwrap_or_default()
     }
 
     /// Skips white space, and returns the next byte.
+    #[inline]
     fn peek(&mut self) -> Option<u8> {
-        self.at += self.rest().iter().take_while(|byte| matches!(byte, b' ' | b'\n' | b'\r' | b'\t')).count();
-        self.rest().first().copied()
+        loop {
+            match *self.text.as_bytes().get(self.at)? {
+                b' ' | b'\n' | b'\r' | b'\t' => self.at += 1,
+                byte => return Some(byte),
+            }
+        }
     }
 
+    #[inline]
     fn eat(&mut self, token: u8) -> bool {
         let is_next = self.peek() == Some(token);
         self.at += usize::from(is_next);
@@ -139,10 +164,17 @@ impl<'a> Scanner<'a> {
         self.peek().is_none()
     }
 
+    #[inline]
     fn value(&mut self) -> Option<&'a str> {
-        self.peek()?;
+        let first = self.peek()?;
+        let start = self.at;
+        if matches!(first, b'{' | b'[') { self.container() } else { self.scalar() }?;
+        self.text.get(start..self.at)
+    }
+
+    fn container(&mut self) -> Option<()> {
         // The closing brackets that are still to come.
-        let (start, mut open) = (self.at, Vec::new());
+        let mut open = Vec::new();
         loop {
             if open.last() == Some(&b'}') {
                 self.key()?;
@@ -159,13 +191,14 @@ impl<'a> Scanner<'a> {
             }
             while open.pop_if(|close| self.eat(*close)).is_some() {}
             if open.is_empty() {
-                return self.text.get(start..self.at);
+                return Some(());
             }
             self.eat(b',').then_some(())?;
         }
     }
 
     /// Reads a name and its colon. Returns the name with its quotes.
+    #[inline]
     fn key(&mut self) -> Option<&'a str> {
         (self.peek()? == b'"').then_some(())?;
         let start = self.at;
@@ -173,6 +206,7 @@ impl<'a> Scanner<'a> {
         self.text.get(start..self.at).filter(|_| self.eat(b':'))
     }
 
+    #[inline]
     fn scalar(&mut self) -> Option<()> {
         match self.rest() {
             [b'"', ..] => self.string(),
@@ -186,9 +220,7 @@ impl<'a> Scanner<'a> {
     fn string(&mut self) -> Option<()> {
         self.at += 1;
         loop {
-            let rest = self.rest();
-            self.at +=
-                rest.iter().position(|byte| matches!(byte, b'"' | b'\\' | ..b' ')).unwrap_or(rest.len());
+            self.at += plain_length(self.rest());
             self.at += match self.rest() {
                 [b'"', ..] => break,
                 [b'\\', b'"' | b'\\' | b'/' | b'b' | b'f' | b'n' | b'r' | b't', ..] => 2,
@@ -226,5 +258,17 @@ impl<'a> Scanner<'a> {
         let count = self.rest().iter().take_while(|byte| byte.is_ascii_digit()).count();
         self.at += count;
         (count > 0).then_some(())
+    }
+}
+
+#[test]
+fn plain_text_ends_at_the_first_special_byte_in_any_position() {
+    let is_special = |byte: u8| byte == b'"' || byte == b'\\' || byte < b' ';
+    for filler in (0..=u8::MAX).filter(|byte| !is_special(*byte)) {
+        for (byte, at) in (0..=u8::MAX).flat_map(|byte| [0, 3, 7, 8, 17].map(|at| (byte, at))) {
+            let mut bytes = [filler; 19];
+            bytes[at] = byte;
+            assert_eq!(plain_length(&bytes), if is_special(byte) { at } else { bytes.len() }, "{bytes:?}");
+        }
     }
 }
