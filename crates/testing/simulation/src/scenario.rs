@@ -66,7 +66,7 @@ async fn play(world: Rc<World>, script: &Script) {
 
     info!("the faults have ended");
     world.phase.set(Phase::Recovery);
-    spawn_local(revive_partitions(Rc::clone(&world)));
+    let reviving = spawn_local(revive_partitions(Rc::clone(&world)));
     let finish = async |(name, task): (&str, tokio::task::JoinHandle<_>)| step(name, task).await.unwrap();
     let final_checks: Vec<workloads::FinalCheck> = join_all(running.into_iter().map(finish)).await;
     step("convergence", convergence::cluster(&world)).await;
@@ -81,6 +81,8 @@ async fn play(world: Rc<World>, script: &Script) {
     } else if world.plan.focus == Focus::Damage {
         step("the removal on all nodes", Box::pin(faults::operator::act_on_all(&world))).await;
     } else if world.plan.log_dirs.len() > 1 && world.plan.brokers.len() > 1 {
+        // A single replica on that disk has no leader for good, and the restarts that would revive it would stop its broker.
+        reviving.abort();
         step("the return to a failed disk's broker", Box::pin(reuse::after_failed_dir(&world))).await;
     }
 }
