@@ -5,11 +5,10 @@ use std::time::Duration;
 use client::admin::configs::{self, Resource, ResourceKind};
 use client::admin::mirrors;
 use client::{ClientError, Cluster, Topics};
+use config::ConfigSource;
 use tokio::time::Instant;
 
 const KEY: &str = "socket.send.buffer.bytes";
-/// The source that DescribeConfigs reports for a key that is not set.
-const DEFAULT_SOURCE: i8 = 5;
 /// A source that responds sooner counts as near.
 const ROUND_TRIP_MIN: Duration = Duration::from_millis(20);
 /// The fastest of this many requests gives the round trip.
@@ -33,8 +32,9 @@ pub(crate) async fn warning(source: &Cluster) -> Option<String> {
     let resources = [Resource::new(ResourceKind::Broker, &broker?.to_string())];
     let settings = configs::describe(source, &resources, false).await.pop()?.1.ok()?;
     // Ottla lists Kafka's default, but does not apply it.
-    let setting =
-        settings.iter().find(|it| &*it.name == KEY && (is_kafka || it.config_source != DEFAULT_SOURCE))?;
+    let setting = settings
+        .iter()
+        .find(|it| &*it.name == KEY && (is_kafka || it.config_source != ConfigSource::Default as i8))?;
     describe_limit(setting.value.as_deref()?, round_trip)
 }
 

@@ -16,7 +16,7 @@ use super::{Entry, PROBE_TIMEOUT};
 use crate::words::iso;
 
 /// The source of a value that nobody has set.
-const DEFAULT_SOURCE: i8 = 5;
+const DEFAULT_SOURCE: i8 = ::config::ConfigSource::Default as i8;
 /// The source of a topic's own setting.
 const TOPIC_SOURCE: i8 = 1;
 const HIDDEN: &str = "[hidden]";

@@ -24,7 +24,7 @@ const FOLLOWER_RATE: &str = "follower.replication.throttled.rate";
 const LEADER_REPLICAS: &str = "leader.replication.throttled.replicas";
 const FOLLOWER_REPLICAS: &str = "follower.replication.throttled.replicas";
 /// `DEFAULT_CONFIG` in DescribeConfigs: the value has not been set.
-const DEFAULT_SOURCE: i8 = 5;
+const DEFAULT_SOURCE: i8 = ::config::ConfigSource::Default as i8;
 const RETRY_PAUSE: Duration = Duration::from_millis(500);
 
 /// The items of each key's value, by resource. A rate is a value with one item.
