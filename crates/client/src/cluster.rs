@@ -283,6 +283,22 @@ impl Cluster {
         self.call(target, request, CallOptions { version_max, lane: Lane::Quick, timeout }).await
     }
 
+    /// Like [`Self::send_to`], for a request that the broker may hold for up to `wait`. It uses another connection, so it
+    /// delays only other such requests.
+    ///
+    /// # Errors
+    /// See [`Self::send`].
+    pub async fn send_waiting<Q: Request>(
+        &self,
+        broker: BrokerId,
+        request: &Q,
+        wait: Duration,
+    ) -> Result<Q::Response, ClientError> {
+        let timeout = self.options.request_timeout + wait;
+        let call_options = CallOptions { version_max: Q::VERSION_MAX, lane: Lane::Waiting, timeout };
+        self.call(Target::Broker(broker), request, call_options).await
+    }
+
     /// Writes a request in the highest version that both sides support, and returns the future of its response. Unless that fails, the
     /// broker handles the request before that of any later call. Nothing is retried, and the caller must limit the requests in flight.
     ///
