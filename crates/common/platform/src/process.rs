@@ -5,7 +5,7 @@ use std::process::Child;
 use std::{fs, io, mem, ptr};
 
 use rustix::fs::Mode;
-use rustix::process::{Pid, Signal, getegid, geteuid, getpid, kill_process, umask};
+use rustix::process::{Pid, Signal, getegid, geteuid, getpid, kill_process, kill_process_group, umask};
 
 use crate::system::{Selected, System as _};
 
@@ -55,6 +55,16 @@ pub fn raise_default(number: i32) {
 /// Sends SIGTERM to `child`.
 pub fn terminate(child: &Child) -> io::Result<()> {
     Ok(kill_process(Pid::from_child(child), Signal::TERM)?)
+}
+
+/// Sends SIGTERM to the process group that `child` leads.
+pub fn terminate_group(child: &Child) -> io::Result<()> {
+    Ok(kill_process_group(Pid::from_child(child), Signal::TERM)?)
+}
+
+/// Sends SIGKILL to the process group that `child` leads.
+pub fn kill_group(child: &Child) -> io::Result<()> {
+    Ok(kill_process_group(Pid::from_child(child), Signal::KILL)?)
 }
 
 /// Sends SIGTERM to this process.
