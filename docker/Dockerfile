@@ -16,7 +16,7 @@
 
 FROM scratch AS base
 USER 1000:1000
-EXPOSE 8081 9092 9644 9645
+EXPOSE 8081 8082 9092 9644 9645
 VOLUME ["/etc/kafka/secrets", "/var/lib/kafka/data", "/mnt/shared/config"]
 HEALTHCHECK --interval=5s --timeout=5s --start-period=60s CMD ["/usr/local/bin/ottla", "health"]
 # Runs any command unchanged, and answers --version and --help.

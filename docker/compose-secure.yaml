@@ -14,6 +14,7 @@
 #
 # From other containers: broker-1:9092 and so on.
 # The schema registry: https://localhost:28081, :38081 and :48081, or https://broker-1:8081 and so on, with the same user and CA.
+# The HTTP API: https://localhost:28082, :38082 and :48082, or https://broker-1:8082 and so on, with the same user and CA.
 # Metrics: https://localhost:29644/metrics, :39644 and :49644, or https://broker-1:9644/metrics and so on. They name topics and groups
 # only to a scraper with the bearer token in docker/.env, or with a user's password.
 # The console: https://localhost:29645, :39645 and :49645. Each shows the whole cluster.
@@ -35,6 +36,7 @@ x-cluster: &cluster
   KAFKA_OTTLA_CONSOLE_ALLOW_REMOTE: "true"
   # The addresses of HOST work only outside the containers.
   KAFKA_OTTLA_CONSOLE_BROKER_LISTENER_NAME: INTERNAL
+  KAFKA_OTTLA_REST_SECURITY_LISTENER_NAME: INTERNAL
 
   # Clients and brokers authenticate with SASL; controllers use mTLS.
   KAFKA_LISTENER_SECURITY_PROTOCOL_MAP: CONTROLLER:SSL,INTERNAL:SASL_SSL,HOST:SASL_SSL
@@ -74,6 +76,7 @@ services:
     ports:
       - "127.0.0.1:${OTTLA_PORT_1:-29092}:${OTTLA_PORT_1:-29092}"
       - "127.0.0.1:${OTTLA_REGISTRY_PORT_1:-28081}:8081"
+      - "127.0.0.1:${OTTLA_REST_PORT_1:-28082}:8082"
       - "127.0.0.1:${OTTLA_METRICS_PORT_1:-29644}:9644"
       - "127.0.0.1:${OTTLA_CONSOLE_PORT_1:-29645}:9645"
     volumes: ["broker-1:/var/lib/kafka/data", "tables:/var/lib/kafka/tables", "secrets:/etc/kafka/secrets:ro"]
@@ -88,6 +91,7 @@ services:
     ports:
       - "127.0.0.1:${OTTLA_PORT_2:-39092}:${OTTLA_PORT_2:-39092}"
       - "127.0.0.1:${OTTLA_REGISTRY_PORT_2:-38081}:8081"
+      - "127.0.0.1:${OTTLA_REST_PORT_2:-38082}:8082"
       - "127.0.0.1:${OTTLA_METRICS_PORT_2:-39644}:9644"
       - "127.0.0.1:${OTTLA_CONSOLE_PORT_2:-39645}:9645"
     volumes: ["broker-2:/var/lib/kafka/data", "tables:/var/lib/kafka/tables", "secrets:/etc/kafka/secrets:ro"]
@@ -102,6 +106,7 @@ services:
     ports:
       - "127.0.0.1:${OTTLA_PORT_3:-49092}:${OTTLA_PORT_3:-49092}"
       - "127.0.0.1:${OTTLA_REGISTRY_PORT_3:-48081}:8081"
+      - "127.0.0.1:${OTTLA_REST_PORT_3:-48082}:8082"
       - "127.0.0.1:${OTTLA_METRICS_PORT_3:-49644}:9644"
       - "127.0.0.1:${OTTLA_CONSOLE_PORT_3:-49645}:9645"
     volumes: ["broker-3:/var/lib/kafka/data", "tables:/var/lib/kafka/tables", "secrets:/etc/kafka/secrets:ro"]

@@ -4,6 +4,7 @@
 #
 # From this host only: localhost:29092,localhost:39092,localhost:49092. From other containers: broker-1:9092 and so on.
 # The schema registry: http://localhost:28081, :38081 and :48081, or http://broker-1:8081 and so on.
+# The HTTP API: http://localhost:28082, :38082 and :48082, or http://broker-1:8082 and so on.
 # Metrics: http://localhost:29644/metrics, :39644 and :49644.
 # The console: http://localhost:29645, :39645 and :49645. Each shows the whole cluster.
 
@@ -20,6 +21,8 @@ x-cluster: &cluster
   KAFKA_OTTLA_TABLE_STORAGE: file:///var/lib/kafka/tables
   # The console has no login, like the Kafka listeners. Publish its port on loopback only.
   KAFKA_OTTLA_CONSOLE_ALLOW_REMOTE: "true"
+  # The addresses of HOST work only outside the containers.
+  KAFKA_OTTLA_REST_SECURITY_LISTENER_NAME: PLAINTEXT
 
 services:
   broker-1:
@@ -29,6 +32,7 @@ services:
     ports:
       - "127.0.0.1:${OTTLA_PORT_1:-29092}:${OTTLA_PORT_1:-29092}"
       - "127.0.0.1:${OTTLA_REGISTRY_PORT_1:-28081}:8081"
+      - "127.0.0.1:${OTTLA_REST_PORT_1:-28082}:8082"
       - "127.0.0.1:${OTTLA_METRICS_PORT_1:-29644}:9644"
       - "127.0.0.1:${OTTLA_CONSOLE_PORT_1:-29645}:9645"
     volumes: ["broker-1:/var/lib/kafka/data", "tables:/var/lib/kafka/tables"]
@@ -43,6 +47,7 @@ services:
     ports:
       - "127.0.0.1:${OTTLA_PORT_2:-39092}:${OTTLA_PORT_2:-39092}"
       - "127.0.0.1:${OTTLA_REGISTRY_PORT_2:-38081}:8081"
+      - "127.0.0.1:${OTTLA_REST_PORT_2:-38082}:8082"
       - "127.0.0.1:${OTTLA_METRICS_PORT_2:-39644}:9644"
       - "127.0.0.1:${OTTLA_CONSOLE_PORT_2:-39645}:9645"
     volumes: ["broker-2:/var/lib/kafka/data", "tables:/var/lib/kafka/tables"]
@@ -57,6 +62,7 @@ services:
     ports:
       - "127.0.0.1:${OTTLA_PORT_3:-49092}:${OTTLA_PORT_3:-49092}"
       - "127.0.0.1:${OTTLA_REGISTRY_PORT_3:-48081}:8081"
+      - "127.0.0.1:${OTTLA_REST_PORT_3:-48082}:8082"
       - "127.0.0.1:${OTTLA_METRICS_PORT_3:-49644}:9644"
       - "127.0.0.1:${OTTLA_CONSOLE_PORT_3:-49645}:9645"
     volumes: ["broker-3:/var/lib/kafka/data", "tables:/var/lib/kafka/tables"]

@@ -70,7 +70,7 @@ SIGN_ON: Values = SECURED | {
         "ottla.console.oidc.redirect.uri": "https://kafka.example.com/sso/callback",
     }
 }
-SINGLE: Values = {"brokers": {"replicas": 1}, "tls": {"interNode": {"enabled": False}}, "registry": {"enabled": False}}
+SINGLE: Values = {"brokers": {"replicas": 1}, "tls": {"interNode": {"enabled": False}}, "registry": {"enabled": False}, "rest": {"enabled": False}}
 CLEAR_PASSWORDS: Values = {"listeners": {"internal": {"authentication": "scram"}}}
 
 # Invalid values, and a part of the message.
@@ -84,6 +84,8 @@ REJECTED = [
     ("authorization.superUsers={User:admin}", "set authorization.enabled=true"),
     (r"config.log\.dirs=/data", "see brokers.storage"),
     (r"config.ottla\.registry\.listener=:8082", "only to :8081"),
+    (r"config.ottla\.rest\.listener=:8081", "only to :8082"),
+    (r"rest.enabled=false,config.ottla\.rest\.listener=:8082", "only with rest.enabled"),
     ("config.log.retention.hours=1", "escape its dots"),
     (r"config.min\.insync\.replicas=4", "brokers.replicas is only 3"),
     ("fullnameOverride=Kafka", "set fullnameOverride"),
@@ -269,14 +271,23 @@ def check_metrics_token(secured: Objects, node_ports: Objects) -> None:
     assert [line for line in opened if line.startswith("ottla.metrics.access")] == ["ottla.metrics.access=open"]
 
 
-def check_registry_address(default: Objects, secured: Objects) -> None:
-    def exposure(objects: Objects) -> tuple[str, bool]:
-        (line,) = (line for line in properties(broker(objects)) if line.startswith("ottla.registry.listener="))
-        return line.split("=")[1], any(port["port"] == 8081 for port in objects["Service/ottla"]["spec"]["ports"])
+def exposure(objects: Objects, name: str) -> tuple[str, int | None]:
+    """Returns the address of an HTTP endpoint, and the container's port to which the Service forwards it."""
+    (line,) = (line for line in properties(broker(objects)) if line.startswith(f"ottla.{name}.listener="))
+    ports = {port["name"]: port["containerPort"] for port in broker(objects)["spec"]["containers"][0]["ports"]}
+    published = {port["name"]: ports[port["targetPort"]] for port in objects["Service/ottla"]["spec"]["ports"]}
+    return line.split("=")[1], published.get(name)
 
-    assert exposure(default) == exposure(secured) == (":8081", True)
-    assert exposure(render(CLEAR_PASSWORDS)) == ("localhost:8081", False)
-    assert exposure(render(CLEAR_PASSWORDS | {"config": {"ottla.registry.listener": ":8081"}})) == (":8081", True)
+
+def check_http_addresses(default: Objects, secured: Objects) -> None:
+    for name, port in {"registry": 8081, "rest": 8082}.items():
+        assert exposure(default, name) == exposure(secured, name) == (f":{port}", port)
+        assert exposure(render(CLEAR_PASSWORDS), name) == (f"localhost:{port}", None)
+        assert exposure(render(CLEAR_PASSWORDS | {"config": {f"ottla.{name}.listener": f":{port}"}}), name) == (f":{port}", port)
+        assert exposure(render(SINGLE), name) == ("none", None)
+    assert exposure(render(NODE_PORTS), "rest") == ("none", None), "the HTTP API cannot pass on a client certificate"
+    # The values of an older chart, with --reuse-values.
+    assert exposure(render({"rest": None}), "rest") == ("none", None)
 
 
 def check_network_policy(default: Objects, secured: Objects) -> None:
@@ -290,7 +301,7 @@ def check_network_policy(default: Objects, secured: Objects) -> None:
     assert rules(default) == [namespace, (None, [9644])]
     peers = [{"namespaceSelector": {"matchLabels": {"team": "shop"}}}]
     shared = {"networkPolicy": {"from": peers}, "listeners": {"external": {"enabled": True}}, "tls": {"secretName": "certificate"}}
-    assert rules(render(shared)) == [namespace, (None, [9644, 9094]), (peers, [9092, 8081])]
+    assert rules(render(shared)) == [namespace, (None, [9644, 9094]), (peers, [9092, 8081, 8082])]
     assert rules(render(CLEAR_PASSWORDS, "--set=tls.interNode.enabled=false")) == [namespace, (None, [9644, 9092])]
     assert "NetworkPolicy/ottla" not in secured | render({"networkPolicy": {"enabled": False}})
     # The values of an older chart, with --reuse-values.
@@ -313,7 +324,7 @@ def main() -> None:
     check_node_subject(node_ports)
     check_config_hook(node_ports)
     check_metrics_token(secured, node_ports)
-    check_registry_address(default, secured)
+    check_http_addresses(default, secured)
     check_network_policy(default, secured)
     for setting, message in REJECTED:
         error = run(HELM, "template", CHART, f"--set={setting}", succeeds=False)

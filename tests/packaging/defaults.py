@@ -24,7 +24,7 @@ from .hosts import Host, Network
 # The name of a topic, of a group, and the start of a subject's name.
 SECRET = "salaries"
 DESCRIBE_ACLS = 29
-HTTP_PATHS = ["/", "/metrics", "/readyz", "/caught-up", "/safe-to-stop", "/subjects", "/api/topics", "/api/groups"]
+HTTP_PATHS = ["/", "/metrics", "/readyz", "/caught-up", "/safe-to-stop", "/subjects", "/topics", "/api/topics", "/api/groups"]
 
 
 class Access(Enum):
@@ -34,16 +34,16 @@ class Access(Enum):
 
 
 LOOPBACK, NOTHING, NAMES = Access
-LOCAL = {8081: LOOPBACK, 9092: LOOPBACK, 9644: LOOPBACK, 9645: LOOPBACK}
+LOCAL = {8081: LOOPBACK, 8082: LOOPBACK, 9092: LOOPBACK, 9644: LOOPBACK, 9645: LOOPBACK}
 # Where the Kafka listener admits anyone, the HTTP ports may tell the same names. Docker decides who reaches a container's ports.
 EXPECTED: dict[Callable[[Network], Deployment], dict[int, Access]] = {
     deployments.alone: LOCAL,
     deployments.package: LOCAL,
     deployments.three_nodes: LOCAL | {9092: NAMES, 9093: NAMES},
-    deployments.image: {8081: NAMES, 9092: NAMES, 9644: NAMES, 9645: NOTHING},
-    deployments.compose: dict.fromkeys([8081, 9092, 9093, 9644, 9645, 29092], NAMES),
-    deployments.secure_compose: dict.fromkeys([8081, 9092, 9093, 9644, 9645, 29092], NOTHING),
-    deployments.chart: {8081: NAMES, 9090: NOTHING, 9091: NOTHING, 9092: NAMES, 9093: NOTHING, 9644: NOTHING, 9645: LOOPBACK},
+    deployments.image: {8081: NAMES, 8082: NAMES, 9092: NAMES, 9644: NAMES, 9645: NOTHING},
+    deployments.compose: dict.fromkeys([8081, 8082, 9092, 9093, 9644, 9645, 29092], NAMES),
+    deployments.secure_compose: dict.fromkeys([8081, 8082, 9092, 9093, 9644, 9645, 29092], NOTHING),
+    deployments.chart: {8081: NAMES, 8082: NAMES, 9090: NOTHING, 9091: NOTHING, 9092: NAMES, 9093: NOTHING, 9644: NOTHING, 9645: LOOPBACK},
 }
 
 

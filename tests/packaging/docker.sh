@@ -36,6 +36,7 @@ kerberos=$(docker run --rm --network none "$OTTLA_IMAGE" /usr/local/bin/ottla to
 # The brokers advertise these ports, so they must be the same inside and outside the container.
 export OTTLA_PORT_1=20001 OTTLA_PORT_2=20002 OTTLA_PORT_3=20003
 export OTTLA_REGISTRY_PORT_1=20011 OTTLA_REGISTRY_PORT_2=20012 OTTLA_REGISTRY_PORT_3=20013
+export OTTLA_REST_PORT_1=20051 OTTLA_REST_PORT_2=20052 OTTLA_REST_PORT_3=20053
 export OTTLA_CONSOLE_PORT_1=20021 OTTLA_CONSOLE_PORT_2=20022 OTTLA_CONSOLE_PORT_3=20023
 export OTTLA_METRICS_PORT_1=20041 OTTLA_METRICS_PORT_2=20042 OTTLA_METRICS_PORT_3=20043
 single=20031
@@ -46,6 +47,8 @@ healthy() { until_so "$1 is healthy" sh -c "[ \"\$(docker inspect -f '{{.State.H
 produce() { seq "$3" "$4" | kcat -b "$1" -P -t "$2" -X acks=all -X message.timeout.ms=60000; }
 # subjects SCHEME PORT OPTIONS…: prints the HTTP status with which the schema registry on this port lists its subjects.
 subjects() { curl --silent --noproxy '*' --output /dev/null --write-out '%{http_code}' "${@:3}" "$1://localhost:$2/subjects"; }
+# webhook SCHEME PORT OPTIONS…: prints the HTTP status with which the HTTP API on this port answers a record.
+webhook() { curl --silent --noproxy '*' --output /dev/null --write-out '%{http_code}' --json '{}' "${@:3}" "$1://localhost:$2/records/webhooks"; }
 # console SCHEME PORT PATH OPTIONS…: prints the response of the console on this port.
 console() { curl --silent --noproxy '*' --header 'X-Ottla-Console: 1' "${@:4}" "$1://localhost:$2/api/$3"; }
 # console_is_whole SCHEME PORT TOPIC OPTIONS…: succeeds if the console reaches every broker, and reads the topic.
@@ -55,11 +58,12 @@ console_is_whole() {
 
 echo "one container, as apache/kafka is started"
 docker run -d --name single -p "127.0.0.1:$single:$single" -p "127.0.0.1:$OTTLA_REGISTRY_PORT_1:8081" -p "127.0.0.1:$OTTLA_CONSOLE_PORT_1:9645" \
-  -e KAFKA_ADVERTISED_LISTENERS="PLAINTEXT://localhost:$single" "$OTTLA_IMAGE" > /dev/null
+  -p "127.0.0.1:$OTTLA_REST_PORT_1:8082" -e KAFKA_ADVERTISED_LISTENERS="PLAINTEXT://localhost:$single" "$OTTLA_IMAGE" > /dev/null
 until_so "Kafka Server started" sh -c 'docker logs single 2>&1 | grep -q "Kafka Server started"'
 until_so "the single broker is healthy" sh -c '[ "$(docker inspect -f "{{.State.Health.Status}}" single)" = healthy ]'
 produce "localhost:$single" hello 1 5
 expect "the registry answers on a published port" 200 "$(subjects http "$OTTLA_REGISTRY_PORT_1")"
+expect "the HTTP API answers on a published port" 200 "$(webhook http "$OTTLA_REST_PORT_1")"
 expect "the console refuses, and names its opt-in" "ALLOW_REMOTE=true 403" \
   "$(console http "$OTTLA_CONSOLE_PORT_1" topics --write-out 'status %{http_code}' | grep -oP 'ALLOW_REMOTE=true|status \K.*' | paste -sd ' ')"
 docker restart single > /dev/null
@@ -200,6 +204,7 @@ for n in 1 2 3; do healthy "broker-$n"; done
 until_so "three brokers know of each other" sh -c "[ \"\$(kcat -b $brokers -L | grep -c '^  broker')\" = 3 ]"
 expect "the port is published on loopback only" "127.0.0.1:$OTTLA_PORT_1" "$(docker port ottla-test_broker-1_1 "$OTTLA_PORT_1")"
 expect "the registry answers" 200 "$(subjects http "$OTTLA_REGISTRY_PORT_2")"
+expect "the HTTP API of each broker reaches the leader" "200 200" "$(webhook http "$OTTLA_REST_PORT_1") $(webhook http "$OTTLA_REST_PORT_2")"
 produce "$brokers" orders 1 50
 expect "what was acknowledged is read" "$(seq 50 | paste -sd ' ')" "$(numbers "$brokers" orders 50)"
 until_so "the console shows the cluster" console_is_whole http "$OTTLA_CONSOLE_PORT_2" orders
@@ -251,6 +256,10 @@ expect "who logs in reads what was written" "$(seq 50 | paste -sd ' ')" "$(numbe
 expect "the registry needs a password" 401 "$(subjects https "$OTTLA_REGISTRY_PORT_1" --cacert "$work/ca.pem")"
 expect "the registry needs TLS" 403 "$(subjects http "$OTTLA_REGISTRY_PORT_1" --user admin:admin-secret)"
 expect "the registry knows the users" 200 "$(subjects https "$OTTLA_REGISTRY_PORT_1" --cacert "$work/ca.pem" --user admin:admin-secret)"
+expect "the HTTP API needs a password" 401 "$(webhook https "$OTTLA_REST_PORT_1" --cacert "$work/ca.pem")"
+for port in "$OTTLA_REST_PORT_1" "$OTTLA_REST_PORT_2"; do
+  expect "the HTTP API knows the users" 200 "$(webhook https "$port" --cacert "$work/ca.pem" --user admin:admin-secret)"
+done
 named_topics() {
   curl --silent --fail --noproxy '*' --cacert "$work/ca.pem" "$@" "https://localhost:$OTTLA_METRICS_PORT_1/metrics" | grep -oE 'topic="secret"|^ottla_scrape_names_withheld .' | uniq | paste -sd ' '
 }

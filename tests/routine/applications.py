@@ -113,7 +113,7 @@ class Deployment(ExitStack):
         write_properties(file := cluster.dir / f"{self.prefix}.properties", properties)
         settings = {
             "BOOTSTRAP": bootstrap,
-            "REGISTRIES": cluster.addresses(8082, "https://") if self.is_secure else cluster.addresses(8081, "http://"),
+            "REGISTRIES": cluster.addresses(8091, "https://") if self.is_secure else cluster.addresses(8081, "http://"),
             "CA": ca if self.is_secure else "",
             "USER": USER,
             "PASSWORD": PASSWORD,

@@ -67,6 +67,7 @@ class RackCluster(Cluster):
             properties["controller.quorum.bootstrap.servers"] = self.addresses(9093)
             properties["ottla.metrics.listener"] = wire.host_port(self.address(node, 9644))
             properties["ottla.registry.listener"] = wire.host_port(self.address(node, 8081))
+            properties["ottla.rest.listener"] = wire.host_port(self.address(node, 8082))
         return properties | self.overrides[node]
 
     def command_prefix(self, node: int) -> list[str]:

@@ -73,14 +73,15 @@ def check_is_secured(cluster: RackCluster) -> None:
     https = urllib.request.HTTPSHandler(context=ssl.create_default_context(cafile=cluster.dir / "ca.pem"))
     opener = urllib.request.build_opener(urllib.request.ProxyHandler({}), https)
     for node in cluster.nodes:
-        for port in (9092, 9093, 8081):
+        for port in (9092, 9093, 8081, 8082):
             with socket.socket() as probe:
                 assert probe.connect_ex(cluster.address(node, port)) != 0, f"node {node + 1} still has the plaintext port {port}"
-        try:
-            status = opener.open(f"https://{wire.host_port(cluster.address(node, 8082))}/subjects", timeout=TIMEOUT_S).status
-        except urllib.error.HTTPError as error:
-            status = error.code
-        assert status == 401, f"the registry of node {node + 1} gave an anonymous request the status {status}"
+        for port, path in {8091: "subjects", 8092: "topics"}.items():
+            try:
+                status = opener.open(f"https://{wire.host_port(cluster.address(node, port))}/{path}", timeout=TIMEOUT_S).status
+            except urllib.error.HTTPError as error:
+                status = error.code
+            assert status == 401, f"port {port} of node {node + 1} gave an anonymous request the status {status}"
     output = cluster.shell("! env -u OTTLA_PROFILE ottla topic create other --config secure.properties 2>&1")
     assert re.search("authoriz|denied", output, re.IGNORECASE), output
 
@@ -92,6 +93,6 @@ def serves(address: wire.Address, certificate: bytes) -> bool:
 def certificates(judge: Judge) -> None:
     cluster = judge.cluster
     for node, certificate in {node: issue_certificate(cluster, node) for node in cluster.nodes}.items():
-        for port in (9094, 9095, 8082):
+        for port in (9094, 9095, 8091, 8092):
             until(partial(serves, cluster.address(node, port), certificate), TIMEOUT_S, f"node {node + 1} serves its new certificate on {port}")
     settle(judge, "the nodes serve their new certificates")

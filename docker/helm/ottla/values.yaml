@@ -147,6 +147,11 @@ console:
 registry:
   enabled: true
 
+# The HTTP API for records and jobs, on port 8082, under the same rules; its key in `config` is ottla.rest.listener. It is off if the
+# internal listener has mtls.
+rest:
+  enabled: true
+
 tieredStorage:
   # Such as s3://BUCKET/PREFIX?region=eu-central-1. Empty disables tiered storage.
   url: ""

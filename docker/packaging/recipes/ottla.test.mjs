@@ -9,7 +9,7 @@ import { KafkaJS } from '@confluentinc/kafka-javascript';
 /**
  * Starts a broker.
  * @param {string[]} args
- * @returns {Promise<{kafka: string, registry: string, stop: () => Promise<void>}>}
+ * @returns {Promise<{kafka: string, registry: string, rest: string, stop: () => Promise<void>}>}
  */
 async function startOttla(...args) {
   const child = spawn('ottla', ['serve', '--ephemeral', ...args], { stdio: ['ignore', 'pipe', 'inherit'] });

@@ -16,6 +16,7 @@ import (
 type broker struct {
 	Kafka    string `json:"kafka"`
 	Registry string `json:"registry"`
+	Rest     string `json:"rest"`
 }
 
 // startOttla starts a broker that stops when the test ends.

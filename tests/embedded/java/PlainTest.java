@@ -40,6 +40,7 @@ class PlainTest {
             assertEquals(0, producer.send(new ProducerRecord<>("orders", "hello")).get().offset());
         }
         assertTrue(broker.registryUrl().startsWith("http://127.0.0.1:"));
+        assertTrue(broker.restUrl().startsWith("http://127.0.0.1:"));
     }
 
     @Test

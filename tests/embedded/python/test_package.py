@@ -37,6 +37,12 @@ def test_the_session_broker_is_another_one_and_has_a_registry(ottla_broker, ottl
         assert json.load(response) == []
 
 
+def test_the_http_api_lists_the_topics():
+    opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+    with Broker(topics=["orders"]) as broker, opener.open(f"{broker.rest_url}/topics") as response:
+        assert json.load(response) == ["orders"]
+
+
 def test_the_command_and_the_type_marker_are_installed():
     assert subprocess.check_output(["ottla", "--version"], text=True).strip() == f"ottla {metadata.version('ottla')}"
     package = Path(ottla.__file__).parent

@@ -55,6 +55,7 @@ def check_network_policy(release: Release) -> None:
 
 def check_http(release: Release) -> None:
     assert Browser().get(f"http://ottla.{release.domain}:8081/subjects") == "[]"
+    assert Browser().fetch(f"http://ottla.{release.domain}:8082/records/webhooks", {"id": 1})[0] == 200
     try:
         status, _ = Browser().fetch(f"http://ottla-0.ottla-nodes.{release.domain}:9645/api/topics")
     except OSError:

@@ -47,7 +47,7 @@ def run(release: Release) -> None:
         assert broker.rack == release.node_of(f"ottla-{broker.id}")["metadata"]["labels"][ZONE_LABEL]
     assert topics(external, client(authority, "alice", "first")) == [], "alice has no ACLs"
     assert topics(external, client(authority, "alice", "wrong")) is None
-    check_registry_and_console(release, authority)
+    check_http(release, authority)
     monitoring.check(release)
     check_renewal(release, authority)
 
@@ -96,11 +96,14 @@ def topics(bootstrap: str, settings: Json) -> list[str] | None:
     return None
 
 
-def check_registry_and_console(release: Release, authority: Authority) -> None:
+def check_http(release: Release, authority: Authority) -> None:
     browser, host = Browser(authority.pem), f"https://ottla.{release.domain}"
     basic = {"Authorization": "Basic " + base64.b64encode(f"admin:{PASSWORD}".encode()).decode()}
     assert browser.fetch(f"{host}:8081/subjects")[0] == 401
     status, text = browser.fetch(f"{host}:8081/subjects/orders-value/versions", {"schema": '"string"'}, basic)
+    assert status == 200, text
+    assert browser.fetch(f"{host}:8082/records/webhooks", {"id": 1})[0] == 401
+    status, text = browser.fetch(f"{host}:8082/records/webhooks", {"id": 1}, basic)
     assert status == 200, text
 
     for name, expected in {"ottla": 401, f"ottla.{release.namespace}.svc": 401, "other.example.com": 421}.items():

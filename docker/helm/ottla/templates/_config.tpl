@@ -85,12 +85,14 @@ ottla.console.trusted.proxies={{ join "," $values.console.trustedProxies }}
 {{- else }}
 ottla.console.listener=none
 {{- end }}
-{{- $_ := unset $config "ottla.registry.listener" }}
-{{- if and $isBroker $values.registry.enabled }}
-ottla.registry.listener={{ include "ottla.registryAddress" $root }}
-ottla.registry.security.listener.name=INTERNAL
+{{- range $name, $endpoint := include "ottla.httpEndpoints" $root | fromJson }}
+{{- $_ := unset $config (printf "ottla.%s.listener" $name) }}
+{{- if and $isBroker $endpoint.isEnabled }}
+ottla.{{ $name }}.listener={{ $endpoint.address }}
+ottla.{{ $name }}.security.listener.name=INTERNAL
 {{- else }}
-ottla.registry.listener=none
+ottla.{{ $name }}.listener=none
+{{- end }}
 {{- end }}
 {{- with $values.tieredStorage.url }}
 remote.log.storage.system.enable=true
@@ -115,15 +117,25 @@ default.replication.factor: {{ min $brokers 3 | quote }}
 min.insync.replicas: {{ ternary 2 1 (ge $brokers 3) | quote }}
 {{- end }}
 
-{{/* With SCRAM but no TLS, the registry would take passwords in clear. It then stays on loopback, unless `config` gives it an address. */}}
-{{- define "ottla.registryAddress" -}}
-{{- $isClear := eq (include "ottla.protocol" .Values.listeners.internal) "SASL_PLAINTEXT" -}}
-{{ index .Values.config "ottla.registry.listener" | default (ternary "localhost:8081" ":8081" $isClear) }}
-{{- end }}
-
-{{/* Not empty if other pods can reach the registry. */}}
-{{- define "ottla.publishesRegistry" -}}
-{{ if and .Values.registry.enabled (ne (include "ottla.registryAddress" .) "localhost:8081") }}true{{ end }}
+{{/*
+The schema registry and the HTTP API as JSON, by their names in the values. `isPublished` means that other pods can connect.
+With SCRAM but no TLS, they would take passwords in clear. They then stay on loopback, unless `config` gives them an address.
+The HTTP API connects to the brokers with its caller's credentials, so it cannot work with client certificates.
+*/}}
+{{- define "ottla.httpEndpoints" -}}
+{{- $internal := .Values.listeners.internal -}}
+{{- $isClear := eq (include "ottla.protocol" $internal) "SASL_PLAINTEXT" -}}
+{{- $hasRest := and (default dict .Values.rest).enabled (ne $internal.authentication "mtls") -}}
+{{- $endpoints := dict
+  "registry" (dict "title" "Schema registry" "port" "8081" "isEnabled" .Values.registry.enabled)
+  "rest" (dict "title" "HTTP API" "port" "8082" "isEnabled" $hasRest) -}}
+{{- range $name, $endpoint := $endpoints -}}
+  {{- $loopback := print "localhost:" .port -}}
+  {{- $address := index $.Values.config (printf "ottla.%s.listener" $name) | default (ternary $loopback (print ":" .port) $isClear) -}}
+  {{- $_ := set . "address" $address -}}
+  {{- $_ := set . "isPublished" (and .isEnabled (ne (toString $address) $loopback)) -}}
+{{- end -}}
+{{ toJson $endpoints }}
 {{- end }}
 
 {{/* The Secret with the token for scrapes. Empty if the values give the metrics other credentials. */}}

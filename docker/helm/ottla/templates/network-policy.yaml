@@ -1,7 +1,9 @@
 {{- $isOpen := eq .Values.listeners.internal.authentication "none" }}
 {{- if and (or $isOpen (not .Values.tls.interNode.enabled)) (eq (include "ottla.limitsIngress" .) "true") }}
 {{- $clientPorts := list 9092 }}
-{{- if include "ottla.publishesRegistry" . }}{{ $clientPorts = append $clientPorts 8081 }}{{ end }}
+{{- range include "ottla.httpEndpoints" . | fromJson }}
+{{- if .isPublished }}{{ $clientPorts = append $clientPorts .port }}{{ end }}
+{{- end }}
 {{- if and .Values.console.enabled .Values.console.remote }}{{ $clientPorts = append $clientPorts 9645 }}{{ end }}
 {{- /* Without credentials, the metrics name no topics or groups. */}}
 {{- $publicPorts := list 9644 }}

@@ -32,8 +32,10 @@ spec:
   {{- end }}
   ports:
     - {name: tcp-internal, port: 9092, targetPort: internal}
-    {{- if include "ottla.publishesRegistry" . }}
-    - {name: registry, port: 8081, targetPort: registry}
+    {{- range $name, $endpoint := include "ottla.httpEndpoints" . | fromJson }}
+    {{- if .isPublished }}
+    - {name: {{ $name }}, port: {{ .port }}, targetPort: {{ $name }}}
+    {{- end }}
     {{- end }}
     {{- if $hasConsole }}
     - {name: console, port: 9645, targetPort: console}

@@ -122,8 +122,10 @@ spec:
             {{- if $isExternal }}
             - {name: external, containerPort: 9094}
             {{- end }}
-            {{- if $.Values.registry.enabled }}
-            - {name: registry, containerPort: 8081}
+            {{- range $name, $endpoint := include "ottla.httpEndpoints" $ | fromJson }}
+            {{- if .isEnabled }}
+            - {name: {{ $name }}, containerPort: {{ .port }}}
+            {{- end }}
             {{- end }}
             {{- if $.Values.console.enabled }}
             - {name: console, containerPort: 9645}

@@ -79,7 +79,7 @@
   "listeners" "listeners" "advertised.listeners" "listeners" "listener.security.protocol.map" "listeners"
   "inter.broker.listener.name" "tls.interNode" "security.inter.broker.protocol" "tls.interNode"
   "authorizer.class.name" "authorization" "super.users" "authorization.superUsers"
-  "ottla.metrics.listener" "metrics" "ottla.console.listener" "console" "ottla.registry.listener" "registry"
+  "ottla.metrics.listener" "metrics" "ottla.console.listener" "console" "ottla.registry.listener" "registry" "ottla.rest.listener" "rest"
   "ottla.console.host.names" "console.hostNames" }}
 {{- if $values.rack.enabled }}{{ $_ := set $managed "broker.rack" "rack" }}{{ end }}
 {{- /* A node's environment overrides its file. */}}
@@ -96,12 +96,14 @@
     {{- end }}
   {{- end }}
 {{- end }}
-{{- with index $values.config "ottla.registry.listener" }}
-  {{- if not (and $values.registry.enabled (has . (list ":8081" "0.0.0.0:8081" "localhost:8081"))) }}
-    {{- fail "config can set ottla.registry.listener only to :8081 or localhost:8081, and only with registry.enabled" }}
+{{- range $name, $endpoint := include "ottla.httpEndpoints" . | fromJson }}
+  {{- $key := printf "ottla.%s.listener" $name }}
+  {{- $addresses := list (print ":" .port) (print "0.0.0.0:" .port) (print "localhost:" .port) }}
+  {{- if and (index $values.config $key) (not (and .isEnabled (has .address $addresses))) }}
+    {{- fail (printf "config can set %s only to :%s or localhost:%s, and only with %s.enabled" $key .port .port $name) }}
   {{- end }}
 {{- end }}
-{{- range $key, $value := omit $values.config "ottla.registry.listener" }}
+{{- range $key, $value := omit $values.config "ottla.registry.listener" "ottla.rest.listener" }}
   {{- with get $managed $key }}
     {{- fail (printf "config must not set %s, which the chart manages: see %s in its values" $key .) }}
   {{- end }}

@@ -114,6 +114,11 @@ class Broker:
         return self._field("registry")
 
     @property
+    def rest_url(self) -> str:
+        """The URL of the HTTP API for records and jobs."""
+        return self._field("rest")
+
+    @property
     def console_url(self) -> str:
         """The URL of the web console, for inspecting topics at a breakpoint."""
         return self._field("console")

@@ -121,6 +121,15 @@ public final class OttlaBroker implements AutoCloseable {
     }
 
     /**
+     * Returns the address of the HTTP API for records and jobs.
+     *
+     * @return a URL, or null if {@code ottla.rest.listener} is {@code none}
+     */
+    public String restUrl() {
+        return field("rest");
+    }
+
+    /**
      * Returns the address of the web console, for inspecting topics at a breakpoint.
      *
      * @return a URL, or null if {@code ottla.console.listener} is {@code none}
