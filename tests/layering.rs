@@ -67,6 +67,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
             "config",
             "model",
             "client",
+            "health",
             "plans",
             "command-support",
             "query",
