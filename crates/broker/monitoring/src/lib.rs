@@ -97,7 +97,9 @@ impl Service for Monitoring {
     }
 
     fn findings(&self) -> Vec<Finding> {
-        let restored = [restored::finding(&self.node), restored::paused_retention(&self.node)];
-        panic_findings(&self.node).into_iter().chain(restored.into_iter().flatten()).collect()
+        let node = &self.node;
+        let others =
+            [restored::finding(node), restored::paused_retention(node), cruise_control::conflict(node)];
+        panic_findings(node).into_iter().chain(others.into_iter().flatten()).collect()
     }
 }

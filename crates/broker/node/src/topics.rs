@@ -1,6 +1,6 @@
 //! Topic name validation, and the names and replication factor of internal topics.
 
-use config::{Config, keys};
+use config::{Config, CruiseControlConfig, keys};
 use controller::{accepts_replicas, automatic_replication_factor};
 use metadata::MetadataImage;
 
@@ -18,8 +18,6 @@ pub const SHARE_GROUP_STATE: &str = "__share_group_state";
 /// The topic that describes remote storage. Clients may write to it, since brokers may write to it as
 /// ordinary clients.
 pub const REMOTE_LOG_METADATA: &str = "__remote_log_metadata";
-/// The topic to which brokers write their metrics for Cruise Control.
-pub const CRUISE_CONTROL_METRICS: &str = "__CruiseControlMetrics";
 /// The topic of the schema registry. Clients may write to it, since mirrors and other registries do.
 pub const SCHEMAS: &str = "_schemas";
 /// The controllers' metadata log, which is not a regular topic.
@@ -78,8 +76,9 @@ pub fn written_by_brokers(config: &Config) -> Vec<String> {
     let audit = Some(config.get_str(keys::OTTLA_AUDIT_TOPIC)).filter(|name| is_audit_topic(config, name));
     INTERNAL
         .into_iter()
-        .chain([SCHEMAS, REMOTE_LOG_METADATA, CRUISE_CONTROL_METRICS])
+        .chain([SCHEMAS, REMOTE_LOG_METADATA])
         .map(str::to_owned)
+        .chain([CruiseControlConfig::new(config).topic])
         .chain(audit)
         .collect()
 }

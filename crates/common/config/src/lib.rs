@@ -7,6 +7,7 @@ mod allow_lists;
 mod authorizer;
 mod console;
 mod cordoned;
+mod cruise_control;
 mod derived;
 mod describe;
 mod duration;
@@ -58,6 +59,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 pub use cordoned::CordonedLogDirs;
+pub use cruise_control::CruiseControlConfig;
 pub use describe::{
     ConfigSource, DescribedConfig, Synonym, describe_broker, describe_client_metrics,
     describe_default_broker, describe_group, describe_topic, describe_unset, listener_key,

@@ -2,8 +2,8 @@
 
 use super::authorizer::{ALLOW_EVERYONE, SUPER_USERS};
 use super::error::Problem;
-use super::keys;
 use super::origin::{Origin, Setting};
+use super::{cruise_control, keys};
 
 /// The handling of an undeclared key.
 pub(super) enum Unknown {
@@ -27,7 +27,8 @@ const GONE: &[&str] = &[
 ];
 
 /// Prefixes of keys that plugins read, or that Kafka reads without declaring them.
-const PREFIXES: &[&str] = &["rsm.config.", "rlmm.config.", "config.providers.", "metrics.context."];
+const PREFIXES: &[&str] =
+    &["rsm.config.", "rlmm.config.", "config.providers.", "metrics.context.", cruise_control::PREFIX];
 const UNDECLARED: &[&str] = &[SUPER_USERS, ALLOW_EVERYONE];
 
 /// Classifies an undeclared key. In Ottla's TOML or on the command line, it is a typo and fails startup. In a

@@ -8,12 +8,14 @@ use super::value::parse_list;
 use super::value_rules::{self, Violation};
 use super::{
     BROKER, CONTROLLER, Config, CordonedLogDirs, DynamicBrokerConfigs, Listener, SaslConfig, TlsConfig,
-    Value, Voter, keys, sasl,
+    Value, Voter, cruise_control, keys, sasl,
 };
 
 /// The supported values of `replica.selector.class`.
 pub(super) const RACK_AWARE_SELECTOR: &str = "org.apache.kafka.common.replica.RackAwareReplicaSelector";
 const LEADER_SELECTOR: &str = "org.apache.kafka.common.replica.LeaderSelector";
+/// The only metrics reporter bundled with Kafka.
+pub(super) const JMX_REPORTER: &str = "org.apache.kafka.common.metrics.JmxReporter";
 
 /// Returns a problem for each rule that `config` violates.
 pub(super) fn check(config: &Config) -> Vec<Problem> {
@@ -39,6 +41,7 @@ pub(super) fn check(config: &Config) -> Vec<Problem> {
     check_security_and_placement(config, &mut problems);
     check_remote_metadata_topic(config, &mut problems);
     check_custom_classes(config, &mut problems);
+    cruise_control::check(config, &mut problems);
     problems
 }
 
@@ -64,6 +67,10 @@ pub(super) fn advice(config: &Config) -> Vec<String> {
             advice.push(format!("{} has no effect here", named(config, key)));
         }
     }
+    let reporters = parse_list(&config.value(keys::METRIC_REPORTERS.name()).to_string());
+    for class in reporters.iter().filter(|it| *it != JMX_REPORTER && !cruise_control::is_reporter(it)) {
+        advice.push(format!("{}: {class} has no effect here", named(config, keys::METRIC_REPORTERS)));
+    }
     let misspelt = config.extra_settings().filter(|name| UnreadKey::of(name) == Some(UnreadKey::Capitals));
     advice.extend(misspelt.map(|name| format!("{name} {}", UnreadKey::Capitals)));
     // These controllers may have formed a quorum once, yet fail to do so again after all of them have
@@ -84,9 +91,8 @@ pub(super) fn advice(config: &Config) -> Vec<String> {
 
 /// Keys that have no effect here, although an operator who sets one relies on it for a limit or for
 /// monitoring.
-const GUARDS_WITHOUT_EFFECT: [&str; 4] = [
+const GUARDS_WITHOUT_EFFECT: [&str; 3] = [
     keys::CLIENT_QUOTA_CALLBACK_CLASS.name(),
-    keys::METRIC_REPORTERS.name(),
     keys::KAFKA_METRICS_REPORTERS.name(),
     keys::LOG_DIR_FAILURE_TIMEOUT_MS.name(),
 ];

@@ -220,6 +220,8 @@ checks! {
         "Check the logs and disks of this broker and the partition's leader, the network between them, and the leader's leader.replication.throttled.rate. `ottla partition moves` lists the moves.";
     THROTTLE_FORGOTTEN = "KafkaThrottleForgotten", Warning, Partitions,
         "Run `ottla config unset topic:TOPIC leader.replication.throttled.replicas follower.replication.throttled.replicas`.";
+    TWO_BALANCERS = "KafkaTwoBalancers", Warning, Partitions,
+        "Keep one of them: run `ottla config set brokers ottla.balance.enable=false`, or stop Cruise Control and remove its reporter from the brokers' configuration.";
     RACK_VIOLATION = "KafkaRackViolation", Warning, Partitions,
         "Run `ottla partition balance --wait`, or enable self-balancing.";
     LEADERSHIP_UNEVEN = "KafkaLeadershipUneven", Warning, Partitions,
@@ -414,6 +416,8 @@ checks! {
             "15m",
             "The schema registry of cluster {{ $labels.kafka_cluster }} has skipped {{ $value }} malformed records"
         );
+    SCHEMAS_UNPARSABLE = "KafkaSchemasUnparsable", Warning, Clients,
+        "Clients still get these versions, but Ottla cannot decode their records or check a new version against them. To replace one, run `ottla schema config SUBJECT --compatibility NONE`, register a corrected schema, and restore the level.";
     SCHEMAS_TOPIC = "KafkaSchemasTopicUnsafe", Warning, Clients,
         "Run `ottla config set topic:_schemas cleanup.policy=compact ottla.registry.protect=true`.";
     SCHEMAS_OTHER_WRITER = "KafkaOtherSchemaRegistry", Warning, Clients,

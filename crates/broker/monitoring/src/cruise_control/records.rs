@@ -98,15 +98,16 @@ impl Reporter {
         let mut bytes = vec![class, VERSION, kind];
         bytes.extend(now.0.to_be_bytes());
         bytes.extend(self.node.0.to_be_bytes());
-        if let Some((topic, partition)) = about {
+        // The reporter takes the name from the scope of Kafka's metric, which has no periods. The sampler knows only that form.
+        let about = about.map(|(topic, partition)| (topic.replace('.', "_"), partition));
+        if let Some((topic, partition)) = &about {
             bytes.extend(u32::try_from(topic.len()).unwrap_or(0).to_be_bytes());
             bytes.extend(topic.as_bytes());
             bytes.extend(partition.map(i32::to_be_bytes).into_iter().flatten());
         }
         bytes.extend(value.to_be_bytes());
         // Key topic metrics by topic, so that one consumer receives all of them.
-        let key =
-            about.filter(|_| class == 1).map_or_else(|| self.node.to_string(), |(topic, _)| topic.to_owned());
+        let key = about.filter(|_| class == 1).map_or_else(|| self.node.to_string(), |(topic, _)| topic);
         Record { key, value: bytes }
     }
 }
@@ -178,17 +179,17 @@ mod tests {
     fn samples_become_broker_topic_and_partition_records() {
         let mut reporter = Reporter { cpu_cores: 2.0, ..Reporter::new(BrokerId(7)) };
         let scrape = format!(
-            "# HELP x y.\n{TRAFFIC}BytesInPerSec\"}} 1.5\n{TRAFFIC}BytesInPerSec\",topic=\"t\"}} 2\n\
-             {SIZE}t\",partition=\"3\"}} 4\n{CPU_SECONDS} 10\nkafka_brokers 1\n"
+            "# HELP x y.\n{TRAFFIC}BytesInPerSec\"}} 1.5\n{TRAFFIC}BytesInPerSec\",topic=\"t.u\"}} 2\n\
+             {SIZE}t.u\",partition=\"3\"}} 4\n{CPU_SECONDS} 10\nkafka_brokers 1\n"
         );
         let records = reporter.records(&scrape, Millis(1000));
         let head = |class: u8, kind: u8| {
             [&[class, 0, kind][..], &1000_i64.to_be_bytes(), &7_i32.to_be_bytes()].concat()
         };
-        let topic_series = [0, 0, 0, 1, b't'];
+        let topic_series = [0, 0, 0, 3, b't', b'_', b'u'];
         let expected = [
             ("7", [head(0, 0), 1.5_f64.to_be_bytes().to_vec()].concat()),
-            ("t", [head(1, 2), topic_series.to_vec(), 2_f64.to_be_bytes().to_vec()].concat()),
+            ("t_u", [head(1, 2), topic_series.to_vec(), 2_f64.to_be_bytes().to_vec()].concat()),
             (
                 "7",
                 [head(2, 4), topic_series.to_vec(), vec![0, 0, 0, 3], 4_f64.to_be_bytes().to_vec()].concat(),

@@ -2,6 +2,7 @@
 
 use metric_catalog::catalog;
 use metric_catalog::families::Families;
+use metric_catalog::rates::Rates;
 use model::ErrorCode;
 use network::counters::histogram::Counted;
 use network::counters::requests::CountedRequests;
@@ -48,6 +49,10 @@ fn collect_requests(node: &Node, memory: &mut ScrapeState, now: Monotonic, famil
         if kind.is_fetch() {
             fetches = fetches.and(&counted);
         }
+    }
+    // Cruise Control skips a broker that lacks the times of one of these.
+    for name in jmx::REQUESTS.into_iter().filter(|name| !memory.request_rates.contains_key(name)) {
+        jmx::requests(name, [&Counted::default(); 2], Rates::default(), families);
     }
     families.set(catalog::FETCHES, &[], fetches.times.count());
     if fetches.times.count() > 0 {

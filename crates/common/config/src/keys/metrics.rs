@@ -66,17 +66,16 @@ config_keys! {
     OTTLA_CONSOLE_OIDC_PARAMETERS = "ottla.console.oidc.parameters", string().low();
     /// The token that the console presents to the brokers: access, or id if the provider's access tokens are not JWTs.
     OTTLA_CONSOLE_OIDC_TOKEN = "ottla.console.oidc.token", string().default("access").one_of(&["access", "id"]).low();
-    /// How often the broker writes metrics for Cruise Control to __CruiseControlMetrics; 0 disables this.
-    /// Cruise Control's own reporter uses 60000.
+    /// How often the broker writes metrics for Cruise Control; 0 disables this. If it is not set, metric.reporters decides.
     OTTLA_CRUISE_CONTROL_INTERVAL_MS = "ottla.cruise.control.interval.ms", long().default("0").at_least(0).low();
     /// Number of samples kept for each metric in Apache Kafka.
     METRICS_NUM_SAMPLES = "metrics.num.samples", int().default("2").at_least(1).low().no_effect();
     /// Length of a metric sample in Apache Kafka.
     METRICS_SAMPLE_WINDOW_MS = "metrics.sample.window.ms",
         long().default("30000").at_least(1).low().no_effect();
-    /// Java classes that report metrics.
+    /// Java classes that report metrics. Cruise Control's CruiseControlMetricsReporter is built in, and others have no effect.
     METRIC_REPORTERS = "metric.reporters",
-        list().default("org.apache.kafka.common.metrics.JmxReporter").cluster_wide().low().no_effect();
+        list().default("org.apache.kafka.common.metrics.JmxReporter").cluster_wide().low();
     /// Level of detail of metrics in Apache Kafka.
     METRICS_RECORDING_LEVEL = "metrics.recording.level", string().default("INFO").low().no_effect();
     /// Java classes that report Apache Kafka's legacy (Yammer) metrics.

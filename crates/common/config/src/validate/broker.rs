@@ -4,7 +4,9 @@ use config_resource::{ConfigImage, ConfigResource};
 use model::{ApiError, ErrorCode};
 
 use super::parse_optional;
+use crate::cruise_control::names_reporter;
 use crate::key::Update;
+use crate::rules::JMX_REPORTER;
 use crate::value_rules::broken;
 use crate::{Config, CordonedLogDirs, DynamicBrokerConfigs, Value, broker_value, keys, value::parse_list};
 
@@ -73,8 +75,6 @@ const FIXED: [&str; 4] = [
     keys::PRINCIPAL_BUILDER_CLASS.name(),
     keys::SASL_MECHANISM_INTER_BROKER_PROTOCOL.name(),
 ];
-/// The only metrics reporter bundled with Kafka.
-const JMX_REPORTER: &str = "org.apache.kafka.common.metrics.JmxReporter";
 
 /// Validates the new settings of one broker, or the cluster-wide defaults, against the current ones.
 ///
@@ -105,7 +105,14 @@ pub fn validate_broker_configs(
         }
     }
     let reporters = text(config, &after, keys::METRIC_REPORTERS);
-    if parse_list(&reporters).iter().any(|reporter| reporter != JMX_REPORTER) {
+    let at_start = config.value(keys::METRIC_REPORTERS.name()).to_string();
+    if names_reporter(&reporters) != names_reporter(&at_start) {
+        return Err(invalid(
+            "Cruise Control's reporter cannot be added or removed while the broker runs: set metric.reporters at its next start",
+        ));
+    }
+    let known = parse_list(&at_start);
+    if parse_list(&reporters).iter().any(|reporter| reporter != JMX_REPORTER && !known.contains(reporter)) {
         return Err(invalid(
             "Validation of dynamic config update of Set(metric.reporters) failed with class class \
              kafka.server.DynamicMetricsReporters",
@@ -193,6 +200,17 @@ mod tests {
         let old = ("log.retention.ms", "0");
         assert!(refusal(&[], &[old]).unwrap().contains("log.retention.ms must be unlimited (-1)"));
         assert_eq!(refusal(&[old], &[old, ("log.segment.bytes", "2000000")]), None);
+    }
+
+    #[test]
+    fn reporters_of_the_static_configuration_do_not_block_updates() {
+        let reporters = ("metric.reporters", "other.Reporter,a.CruiseControlMetricsReporter");
+        let config = Config::from_pairs(&[("node.id", "1"), reporters]).unwrap();
+        let resource = ConfigResource::new(config_resource::ConfigResourceKind::Broker, "1");
+        let update = |pair| validate_broker_configs(&config, &Default::default(), &resource, &[pair]);
+        update(("leader.replication.throttled.rate", "1000")).unwrap();
+        let removal = update(("metric.reporters", "other.Reporter")).unwrap_err();
+        assert!(removal.message.unwrap().contains("at its next start"));
     }
 
     #[test]
