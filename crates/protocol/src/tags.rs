@@ -24,6 +24,9 @@ use crate::stray_logs::StrayLogs;
 use crate::unclean_election::{ElectionPreviews, LogEnds};
 use crate::wire::UnknownTags;
 
+/// Precedes the key in the name of DescribeConfigs' first synonym, if the value comes from the topic's inherited layer.
+pub const INHERITED_SYNONYM: &str = "ottla.inherited.";
+
 /// A tagged field whose value has type `T`.
 #[derive(Debug)]
 pub struct Tag<T> {
@@ -153,6 +156,10 @@ tags! {
     "a topic of CreateTopics" {
         /// The id of the topic to undelete.
         UNDELETE = 20_001: Uuid;
+    }
+    "a topic's setting in CreateTopics and IncrementalAlterConfigs" {
+        /// The change concerns the topic's inherited layer: the topic inherits the value, or loses an inherited one too.
+        INHERITED_LAYER = 20_000: ();
     }
     "InitProducerId" {
         /// The start time of the only transaction that the request may abort.

@@ -124,6 +124,7 @@ fn copy_keeps_the_retention_of_its_source_and_its_own_durability() {
             ("retention.bytes", "5000000"),
             ("segment.bytes", "2000000"),
         ]),
+        ..TopicSettings::default()
     };
     let (config, image) = (Config::from_pairs(&[]).unwrap(), MetadataImage::default());
     let rules = Rules::new(&config, &image);

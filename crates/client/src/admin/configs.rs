@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, HashMap};
 
 use model::BrokerId;
-use protocol::Request;
 use protocol::messages::describe_configs::{
     DescribeConfigsRequest, DescribeConfigsResource, DescribeConfigsResourceResult,
 };
@@ -11,6 +10,7 @@ use protocol::messages::incremental_alter_configs::{
     AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest,
 };
 use protocol::messages::list_config_resources::ListConfigResourcesRequest;
+use protocol::{Request, tags};
 
 use super::fan_out::CHANGES_PER_REQUEST;
 use crate::cluster::Target;
@@ -18,6 +18,8 @@ use crate::{ClientError, Cluster};
 
 /// Resources in one DescribeConfigs request. Each has dozens of keys, and a broker refuses those that exceed its memory budget.
 const DESCRIBED_PER_REQUEST: usize = 200;
+/// `config_source` of a setting made on the topic itself.
+const TOPIC_SOURCE: i8 = 1;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum ResourceKind {
@@ -38,13 +40,52 @@ pub struct Resource {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Change {
-    Set = 0,
-    /// Resets the key to its default.
-    Delete = 1,
+    Set,
+    /// Resets the key to its default. On Ottla, a topic keeps what it [inherits](is_inherited), and its settings for tables, validation and
+    /// dead letters.
+    Delete,
     /// Appends to a list value.
-    Append = 2,
+    Append,
     /// Removes from a list value.
-    Subtract = 3,
+    Subtract,
+    /// Like `Set`, but on Ottla the topic [inherits](is_inherited) the value.
+    Inherit,
+    /// Like `Delete`, but on Ottla the topic keeps nothing of the value.
+    Reset,
+}
+
+impl Change {
+    fn to_wire(self, name: &str, value: Option<&str>) -> AlterableConfig {
+        let config_operation = match self {
+            Self::Set | Self::Inherit => 0,
+            Self::Delete | Self::Reset => 1,
+            Self::Append => 2,
+            Self::Subtract => 3,
+        };
+        let mut config = AlterableConfig {
+            name: name.into(),
+            config_operation,
+            value: value.map(Into::into),
+            ..AlterableConfig::default()
+        };
+        if matches!(self, Self::Inherit | Self::Reset) {
+            config.unknown_tags.mark(tags::INHERITED_LAYER);
+        }
+        config
+    }
+}
+
+/// Returns whether a value is in a topic's inherited layer. Ottla stores there what no user has named, such as a tenant's default, so that tools
+/// which replace a topic's settings leave it alone. The description must include the synonyms.
+#[must_use]
+pub fn is_inherited(config: &DescribeConfigsResourceResult) -> bool {
+    config.synonyms.first().is_some_and(|synonym| synonym.name.starts_with(tags::INHERITED_SYNONYM))
+}
+
+/// Returns whether a value is stored with the topic, as its own or as an [inherited](is_inherited) one, and so does not follow the brokers' default.
+#[must_use]
+pub fn is_of_topic(config: &DescribeConfigsResourceResult) -> bool {
+    config.config_source == TOPIC_SOURCE || is_inherited(config)
 }
 
 impl Resource {
@@ -166,12 +207,7 @@ pub async fn alter(
 ) -> ConfigAnswers<()> {
     let mut answers = Vec::with_capacity(changes.len());
     for (broker, changes) in batches(changes, |(resource, _)| resource, CHANGES_PER_REQUEST) {
-        let config = |(name, change, value): &KeyChange| AlterableConfig {
-            name: name.as_str().into(),
-            config_operation: *change as i8,
-            value: value.as_deref().map(Into::into),
-            ..AlterableConfig::default()
-        };
+        let config = |(name, change, value): &KeyChange| change.to_wire(name, value.as_deref());
         let resource = |(resource, changes): &&(Resource, Vec<KeyChange>)| AlterConfigsResource {
             resource_type: resource.kind as i8,
             resource_name: resource.name.as_str().into(),

@@ -1,7 +1,6 @@
 //! Creates and deletes topics, adds partitions and deletes records.
 
 use model::clamp;
-use protocol::Str;
 use protocol::messages::create_partitions::{
     CreatePartitionsAssignment, CreatePartitionsRequest, CreatePartitionsTopic,
 };
@@ -14,6 +13,7 @@ use protocol::messages::delete_records::{
     DeleteRecordsTopic,
 };
 use protocol::messages::delete_topics::{DeleteTopicState, DeleteTopicsRequest};
+use protocol::{Str, tags};
 
 use super::Answers;
 use super::fan_out::{AtLeaders as _, CHANGES_PER_REQUEST, Entries, add_batch, by_topic};
@@ -75,19 +75,36 @@ pub async fn create(
 ) -> Result<Answers<CreatableTopicResult>, ClientError> {
     let mut answers = Vec::with_capacity(topics.len());
     for batch in batches(topics, NewTopic::records) {
-        let created = create_batch(cluster, batch, validate_only).await;
+        let request = CreateTopicsRequest { validate_only, ..create_request(batch, timeout_ms(cluster)) };
+        let created = send_creation(cluster, &request).await;
         add_batch(&mut answers, created, batch.iter().map(|topic| topic.name.clone()))?;
     }
     Ok(answers)
 }
 
-async fn create_batch(
+/// Creates a topic. On Ottla, it [inherits](super::configs::is_inherited) those of its settings whose key `is_derived`.
+///
+/// # Errors
+/// The controller refuses the topic, or does not respond.
+pub async fn create_inheriting(
     cluster: &Cluster,
-    topics: &[NewTopic],
-    validate_only: bool,
+    topic: &NewTopic,
+    is_derived: impl Fn(&str) -> bool,
+) -> Result<(), ClientError> {
+    let mut request = create_request(std::slice::from_ref(topic), timeout_ms(cluster));
+    for config in request.topics.iter_mut().flat_map(|topic| &mut topic.configs) {
+        if is_derived(&config.name) {
+            config.unknown_tags.mark(tags::INHERITED_LAYER);
+        }
+    }
+    send_creation(cluster, &request).await?.into_iter().try_for_each(|(_, created)| created.map(drop))
+}
+
+async fn send_creation(
+    cluster: &Cluster,
+    request: &CreateTopicsRequest,
 ) -> Result<Answers<CreatableTopicResult>, ClientError> {
-    let request = CreateTopicsRequest { validate_only, ..create_request(topics, timeout_ms(cluster)) };
-    let response = cluster.send_to_controller(&request).await?;
+    let response = cluster.send_to_controller(request).await?;
     let answers = response.topics.into_iter().map(|topic| {
         let name = topic.name.to_string();
         let checked =

@@ -1,15 +1,13 @@
 //! Compares a topic's effective settings in both clusters. A topic inherits what it does not set from its brokers, and the new cluster's
 //! defaults could delete the copied records, or reject or change those that producers write after the switch.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use protocol::messages::describe_configs::DescribeConfigsResourceResult;
 
 use crate::admin::configs::{self, Resource, ResourceKind};
 use crate::{ClientError, Cluster};
 
-/// `config_source` of a setting made on the topic itself.
-const TOPIC_SOURCE: i8 = 1;
 /// Settings that refer to brokers of the source cluster.
 pub const BROKER_SPECIFIC_SETTINGS: [&str; 2] =
     ["leader.replication.throttled.replicas", "follower.replication.throttled.replicas"];
@@ -53,7 +51,11 @@ pub type Settings = BTreeMap<String, String>;
 /// A topic's settings, by where they come from.
 #[derive(Debug, Default)]
 pub struct TopicSettings {
+    /// The settings that are stored with the topic.
     pub own: Settings,
+    /// The keys of `own` that no user has named, which Ottla keeps in the topic's [inherited layer](configs::is_inherited).
+    pub derived: BTreeSet<String>,
+    /// The settings that come from the brokers.
     pub inherited: Settings,
 }
 
@@ -69,14 +71,20 @@ impl TopicSettings {
     fn of(described: Vec<DescribeConfigsResourceResult>) -> Self {
         let mut settings = Self::default();
         for config in described {
-            let target = if config.config_source == TOPIC_SOURCE {
-                &mut settings.own
-            } else {
-                &mut settings.inherited
-            };
+            if configs::is_inherited(&config) {
+                settings.derived.insert(config.name.to_string());
+            }
+            let target =
+                if configs::is_of_topic(&config) { &mut settings.own } else { &mut settings.inherited };
             target.extend(config.value.map(|value| (config.name.to_string(), value.to_string())));
         }
         settings
+    }
+
+    /// Returns whether a user has set the key on the topic.
+    #[must_use]
+    pub fn is_named(&self, key: &str) -> bool {
+        self.own.contains_key(key) && !self.derived.contains(key)
     }
 
     /// Returns the inherited settings that [`Self::safer_than`] compares.

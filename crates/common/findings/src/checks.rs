@@ -68,6 +68,13 @@ checks! {
     BROKER_UNREACHABLE = "KafkaNotScraped", Critical, Brokers,
         "Start the node if it is down. If it runs, check the network and its advertised.listeners.",
         alert("up{job=~\"kafka.*\"} == 0", "3m", "{{ $labels.instance }} does not respond");
+    CLUSTER_ABSENT = "KafkaClusterAbsent", Critical, Brokers,
+        "Start the cluster's nodes. If they run, check why Prometheus does not discover them.",
+        alert(
+            "group by (kafka_cluster) (max_over_time(up{job=~\"kafka.*\"}[1h])) unless group by (kafka_cluster) (up{job=~\"kafka.*\"})",
+            "3m",
+            "Prometheus has no targets for cluster {{ $labels.kafka_cluster }}, so none of its other alerts can fire"
+        );
     NAMES_WITHHELD = "KafkaMetricsWithheld", Warning, Brokers,
         "Give the scrape job the metrics token, or a Kafka user with Describe on the cluster and on all topics and groups. If the cluster needs no credentials, add the target's host name to ottla.metrics.allowed.hosts.",
         alert(
@@ -112,14 +119,14 @@ checks! {
     TASK_PANICKED = "KafkaTaskPanicked", Degraded, Brokers,
         "Search the node's log for `panicked`, and report the bug. The task is restarted; if it keeps failing, restart the node.",
         alert(
-            "increase(ottla_task_panics_total{policy!=\"isolated\"}[10m]) > 0",
+            "increase(ottla_task_panics_total{policy!=\"isolated\"}[10m]) > 0 or (ottla_task_panics_total{policy!=\"isolated\"} > 0 and on (kafka_cluster, instance) ottla_uptime_seconds < 600)",
             "0m",
             "A background task of {{ $labels.instance }} panicked"
         );
     REQUEST_PANICKED = "KafkaRequestPanicked", Warning, Brokers,
         "Search the node's log for `panicked`, and report the bug. Only one connection, request or attempt has failed.",
         alert(
-            "increase(ottla_task_panics_total{policy=\"isolated\"}[10m]) > 0",
+            "increase(ottla_task_panics_total{policy=\"isolated\"}[10m]) > 0 or (ottla_task_panics_total{policy=\"isolated\"} > 0 and on (kafka_cluster, instance) ottla_uptime_seconds < 600)",
             "0m",
             "A connection, request or job of {{ $labels.instance }} ended in a panic"
         );
@@ -150,7 +157,7 @@ checks! {
     UNCLEAN_ELECTION = "KafkaRecordsMayBeLost", Critical, Partitions,
         "Have producers resend their recent records to the partitions that the controller's log names, and set unclean.leader.election.enable=false.",
         alert(
-            "increase(kafka_controller_controllerstats_uncleanleaderelections_total[10m]) > 0",
+            "increase(kafka_controller_controllerstats_uncleanleaderelections_total[10m]) > 0 or (kafka_controller_controllerstats_uncleanleaderelections_total > 0 and on (kafka_cluster, instance) ottla_uptime_seconds < 600)",
             "0m",
             "An out-of-sync replica was elected leader"
         );
@@ -201,7 +208,7 @@ checks! {
     TABLE_INCOMPLETE = "KafkaTableIncomplete", Warning, Partitions,
         "`ottla table describe TABLE` shows the latest invalid record and lost range. Kept records have their reason in the column `_kafka_error`.",
         alert(
-            "max by (kafka_cluster, table) (increase(ottla_table_invalid_records_total[10m]) + increase(ottla_table_lost_offsets_total[10m])) > 0",
+            "min by (kafka_cluster, table) (ottla_table_last_incident_age_seconds) < 600",
             "1m",
             "Table {{ $labels.table }} of cluster {{ $labels.kafka_cluster }} has met invalid or deleted records"
         );
@@ -331,8 +338,8 @@ checks! {
     GROUP_STALLED = "KafkaGroupStandsStill", Degraded, Clients,
         "`ottla doctor` names the partition, its consumer, and the record or transaction that it waits at.",
         alert(
-            "(sum by (kafka_cluster, consumergroup, topic) (kafka_consumergroup_lag unless ottla_group_lag_seconds == 0) or sum by (kafka_cluster, consumergroup, topic) (kafka_consumergroup_lag_sum unless ottla_group_lag_seconds_max == 0 unless on (kafka_cluster, consumergroup, topic) kafka_consumergroup_lag)) > 0 and on (kafka_cluster, consumergroup, topic) (ottla_group_partitions{state=~\"stuck|blocked|rebalancing|stopped\"} or (sum by (kafka_cluster, consumergroup, topic) (changes(kafka_consumergroup_current_offset[15m])) == 0 unless on (kafka_cluster, consumergroup, topic) ottla_group_partitions)) unless on (kafka_cluster, consumergroup, topic) ottla_group_needs_attention == 0",
-            "15m",
+            "(sum by (kafka_cluster, consumergroup, topic) (kafka_consumergroup_lag unless ottla_group_lag_seconds == 0) or sum by (kafka_cluster, consumergroup, topic) (kafka_consumergroup_lag_sum unless ottla_group_lag_seconds_max == 0 unless on (kafka_cluster, consumergroup, topic) kafka_consumergroup_lag)) > 0 and on (kafka_cluster, consumergroup, topic) (ottla_group_partitions{state=~\"stuck|blocked|rebalancing|stopped\"} or (sum by (kafka_cluster, consumergroup, topic) (changes(kafka_consumergroup_current_offset[30m])) == 0 and on (kafka_cluster, consumergroup, topic) kafka_consumergroup_lag offset 15m > 0 unless on (kafka_cluster, consumergroup, topic) ottla_group_partitions)) unless on (kafka_cluster, consumergroup, topic) ottla_group_needs_attention == 0",
+            "1m",
             "Group {{ $labels.consumergroup }} has {{ $value }} unread records in {{ $labels.topic }}, and an offset that does not move"
         );
     GROUP_ABANDONED = "KafkaGroupAbandoned", Warning, Clients,
@@ -344,9 +351,9 @@ checks! {
     CLIENT_REFUSED = "KafkaClientsRefused", Warning, Clients,
         "`ottla doctor` names the clients and the fix.",
         alert(
-            "sum by (kafka_cluster, reason) (increase(ottla_client_troubles_total{reason=~\"batch_too_large|invalid_.*|denied|unsupported_version|join_refused|fenced\"}[5m])) > 0",
+            "sum by (kafka_cluster, user, reason) (ottla_client_refusals) > 0 or (sum by (kafka_cluster, reason) (increase(ottla_client_troubles_total{reason=~\"batch_too_large|invalid_.*|denied|unsupported_version|join_refused|fenced\"}[5m])) > 0 unless on (kafka_cluster, reason) ottla_client_refusals)",
             "10m",
-            "Cluster {{ $labels.kafka_cluster }} keeps refusing requests: {{ $labels.reason }}"
+            "Cluster {{ $labels.kafka_cluster }} keeps refusing requests{{ with $labels.user }} of {{ . }}{{ end }}: {{ $labels.reason }}"
         );
     REQUESTS_FAIL = "KafkaRequestsFail", Warning, Clients,
         "Look for this error in the client's log. `ottla client list -o json` has all of its recent errors.";
@@ -424,6 +431,10 @@ checks! {
         "Stop the other registry servers, which `ottla group describe GROUP` lists, or send changes to them.";
     TENANT_RULES_BROKEN = "KafkaTenantRulesBroken", Warning, Clients,
         "Change the topics that `ottla tenant describe TENANT` lists, or the rules.";
+    TENANT_WITHOUT_OWNERS = "KafkaTenantWithoutOwners", Warning, Clients,
+        "Add one with `ottla tenant set TENANT --owner TYPE:NAME`. Deleting an owner's ACLs removes the owner, so a tool that prunes ACLs must list them.";
+    TOPIC_REFUSED = "KafkaTopicRefused", Warning, Clients,
+        "Make the client request a topic that the rules allow, or change the rules with `ottla tenant set`. This finding clears when the topic exists, or after an hour.";
     ACL_MATCHES_NOBODY = "KafkaAclMatchesNobody", Warning, Clients,
         "Fix the cause, or replace the ACLs that `ottla acl list` shows for PRINCIPAL.";
     AUTHENTICATION_FAILURES = "KafkaLoginsFail", Warning, Clients,

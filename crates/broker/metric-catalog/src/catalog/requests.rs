@@ -75,6 +75,8 @@ metrics! {
     CERTIFICATE_BEGINS = Gauge "ottla_certificate_start_timestamp_seconds" ["listener"];
     /// Refused batches, failed authentications and other troubles of clients. `ottla client list` names the clients.
     CLIENT_TROUBLES = Counter "ottla_client_troubles_total" ["reason"];
+    /// Refusals of the user's clients, if the latest is under five minutes old. Only the 100 series that began last have a user.
+    CLIENT_REFUSALS = Gauge "ottla_client_refusals" ["user", "reason"];
     /// Bytes of requests that were read.
     NETWORK_BYTES_IN = Counter "kafka_server_socket_server_metrics_incoming_byte_total" ["listener"];
     /// Bytes of responses that were written.

@@ -19,4 +19,6 @@ metrics! {
     TABLE_INVALID = Counter "ottla_table_invalid_records_total" ["table"];
     /// Offsets that were deleted from the topic before the table had them, since the table was created.
     TABLE_LOST = Counter "ottla_table_lost_offsets_total" ["table"];
+    /// Time since this broker last found an invalid record or lost offsets for the table. Absent if it has found none.
+    TABLE_INCIDENT_AGE = Gauge "ottla_table_last_incident_age_seconds" ["table"];
 }
