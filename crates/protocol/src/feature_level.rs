@@ -31,8 +31,9 @@ impl FeatureLevel {
     pub const JSON_TABLES: Self = Self(6);
     pub const GOVERNANCE: Self = Self(7);
     pub const SAFE_DEFAULTS: Self = Self(8);
+    pub const QUEUES: Self = Self(9);
     /// The level of this release.
-    pub const NEWEST: Self = Self::SAFE_DEFAULTS;
+    pub const NEWEST: Self = Self::QUEUES;
 
     /// Returns the level that introduced a private API, or `None` for any other key.
     #[must_use]
@@ -45,6 +46,7 @@ impl FeatureLevel {
             crate::tables::TABLES_API_KEY => Some(Self::TABLES),
             crate::governance::GOVERNANCE_API_KEY => Some(Self::GOVERNANCE),
             crate::lower_offsets::LOWER_OFFSETS_API_KEY => Some(Self::SAFE_DEFAULTS),
+            crate::queues::QUEUES_API_KEY => Some(Self::QUEUES),
             _ => None,
         }
     }
@@ -86,6 +88,7 @@ impl fmt::Display for FeatureLevel {
             Self::JSON_TABLES => "the table format json",
             Self::GOVERNANCE => "groups, roles and tenants",
             Self::SAFE_DEFAULTS => "the safe defaults",
+            Self::QUEUES => "redrives in place and jobs over HTTP",
             Self(other) => return write!(f, "feature level {other}"),
         })
     }

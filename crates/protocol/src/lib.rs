@@ -21,6 +21,7 @@ pub mod legacy;
 pub mod lower_offsets;
 pub mod messages;
 pub mod mirroring;
+pub mod queues;
 pub mod quorum;
 pub mod records;
 pub mod request;

@@ -20,6 +20,7 @@ pub use value::{RetentionForecast, TagValue};
 
 use crate::damaged_records::DamagedRanges;
 use crate::deleted_topics::DeletedTopics;
+use crate::queues::{DeliveryId, Receipt};
 use crate::stray_logs::StrayLogs;
 use crate::unclean_election::{ElectionPreviews, LogEnds};
 use crate::wire::UnknownTags;
@@ -304,6 +305,39 @@ tags! {
         CRASHED_BROKER = 20_002: (BrokerId, Vec<Uuid>);
         /// In a snapshot: topics whose deletion is final, oldest first, each as the CRC-32C of its name and its id.
         PURGE_HISTORY = 20_003: Vec<(u32, Uuid)>;
+    }
+    "a ShareFetch request" {
+        /// The caller is not a member and has no session. With `max_records` 0, it only waits until jobs are available.
+        STATELESS = 20_000: ();
+    }
+    "a partition of the response to a stateless ShareFetch" {
+        /// Identifies the delivery of the acquired records.
+        DELIVERY = 20_000: DeliveryId;
+        /// Jobs seem to be available, and none was acquired.
+        HAS_JOBS = 20_001: ();
+    }
+    "a ShareAcknowledge request" {
+        /// Receipts with their acknowledgement types, from a caller that is not a member.
+        RECEIPTS = 20_000: Vec<(Receipt, u8)>;
+    }
+    "a ShareAcknowledge response" {
+        /// The error code for each of the [`RECEIPTS`].
+        RECEIPT_ERRORS = 20_000: Vec<i16>;
+    }
+    "DescribeShareGroupOffsets" {
+        /// Empty in the request. In a partition of the response, the offset of the oldest unfinished job.
+        FIRST_UNFINISHED = 20_000: Offset;
+    }
+    "a partition of the share state APIs, ShareSnapshotValue and ShareUpdateValue" {
+        /// In a request to read the state, the id of the leader's load.
+        LOAD_ID = 20_000: u64;
+        /// The failed and redriven jobs. Empty in a request for the summary, whose response then has only this field.
+        FAILED_JOBS = 20_001: Bytes;
+        /// In a write and an update, changes to the [`FAILED_JOBS`].
+        FAILED_JOB_EDITS = 20_002: Bytes;
+        /// Empty in a request for the summary. In its response, the first unfinished offset, the number of redriven jobs, and the
+        /// id of the latest load.
+        SHARE_PROGRESS = 20_003: (Offset, (u64, u64));
     }
     "OffsetCommitValue" {
         /// The generation of the mirror topic to which a client has committed the offset. The mirror does not replace such an offset.

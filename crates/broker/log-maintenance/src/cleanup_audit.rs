@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use config::keys;
-use model::TopicPartition;
+use model::{Offset, TopicPartition};
 use network::file_work;
 use node::duties::{Cause, Due, Duty};
 use node::{Node, clock};
@@ -14,7 +14,7 @@ use supervisor::Task;
 use timebase::Now;
 
 use crate::log_cleaner::LogCleaning;
-use crate::retention::leads;
+use crate::retention::held_from;
 
 /// Also the interval between scans of logs that are not open, whose settings may have changed.
 const INTERVAL: Duration = Duration::from_secs(60);
@@ -44,7 +44,9 @@ impl CleanupAudit {
     fn audit(&self, now: Now) {
         let node = &self.node;
         self.log_cleaning.open_dirty_logs();
-        let logs = node.log_manager.due_cleanup(&|id| leads(node, id), now.wall);
+        // Retention that waits for failed jobs is not overdue.
+        let is_expiring = |id: &TopicPartition| held_from(node, id) == Some(Offset(i64::MAX));
+        let logs = node.log_manager.due_cleanup(&is_expiring, now.wall);
         let update = |duty, patience, work: fn(&DueCleanup) -> Option<DueWork>| {
             let due = |log: &DueCleanup| {
                 Some(Due::of_log(&log.partition, work(log)?, self.cause(duty, &log.partition)))

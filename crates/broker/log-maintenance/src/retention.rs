@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use config::keys;
-use model::TopicPartition;
+use model::{Offset, TopicPartition};
 use network::file_work;
 use node::{Node, clock};
 use storage::log_manager::RetentionPass;
@@ -42,7 +42,7 @@ impl Retention {
             let pass = move || {
                 let node = &this.node;
                 node.retention_time.store_if_due(&node.log_manager);
-                node.log_manager.enforce_retention(&*node.replicas, &|id| leads(node, id), now)
+                node.log_manager.enforce_retention(&*node.replicas, &|id| held_from(node, id), now)
             };
             let pass = file_work::begin(Task::restarted("retention"), pass).await.unwrap_or_default();
             self.node.metrics.retention.add(&pass.expired);
@@ -87,7 +87,12 @@ impl Retention {
     }
 }
 
-pub(crate) fn leads(node: &Node, id: &TopicPartition) -> bool {
+/// Returns the offset from which retention must keep a partition's records, or `None` unless this broker leads it.
+pub(crate) fn held_from(node: &Node, id: &TopicPartition) -> Option<Offset> {
+    leads(node, id).then(|| node.job_holds.held_from(&node.image(), id).unwrap_or(Offset(i64::MAX)))
+}
+
+fn leads(node: &Node, id: &TopicPartition) -> bool {
     let image = node.image();
     let partition = image.topic(&id.topic).and_then(|it| it.partition(id.partition));
     partition.is_some_and(|it| it.leader == Some(node.node_id))

@@ -27,6 +27,7 @@ pub mod feature_level;
 pub mod forwarding;
 pub mod http;
 pub mod internal_topics;
+pub mod job_holds;
 pub mod json_calls;
 pub mod leader_offsets;
 pub mod live_configs;

@@ -21,6 +21,7 @@ use crate::counters::NodeCounters;
 use crate::duties::Duties;
 use crate::end_offsets::EndOffsets;
 use crate::failures::Failures;
+use crate::job_holds::JobHolds;
 use crate::live_configs::LiveConfigs;
 use crate::reader::PartitionReader;
 use crate::response_memory::ResponseMemory;
@@ -46,6 +47,7 @@ pub struct Node {
     pub reader: Arc<PartitionReader>,
     pub end_offsets: EndOffsets,
     pub retention_time: RetentionTime,
+    pub job_holds: Arc<JobHolds>,
     pub restored_logs: RestoredLogs,
     pub tables: TableService,
 

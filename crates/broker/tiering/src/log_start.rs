@@ -27,12 +27,15 @@ pub(super) async fn may_expire(
     Ok(is_led_here && has_same_retention(&node.live.log_config(&id.topic), config))
 }
 
-/// Returns the offset before which retention may delete records now, which is less than `wanted` while a table needs them.
+/// Returns the offset before which retention may delete records now, which is less than `wanted` while a table or failed jobs need them.
 pub(super) async fn releasable(
+    node: &Node,
     partition: &Arc<Partition>,
     epoch: LeaderEpoch,
     wanted: Offset,
 ) -> Result<Offset, Failure> {
+    let wanted =
+        node.job_holds.held_from(&node.image(), partition.id()).map_or(wanted, |held| held.min(wanted));
     let (partition, now) = (Arc::clone(partition), clock::now());
     Ok(file_work::run(move || partition.with_log(epoch, now, |log, _| Ok(log.releasable(wanted, now))))
         .await?)

@@ -53,7 +53,7 @@ impl Tiering {
         });
         let is_possible = |to: &_| *to > start && *to <= offsets.high_watermark;
         let Some(to) = expired.log_start_offset.filter(is_possible) else { return Ok(()) };
-        if log_start::releasable(partition, epoch, to).await? < to
+        if log_start::releasable(&node, partition, epoch, to).await? < to
             || !log_start::may_expire(&node, &id, epoch, &config).await?
             || !self.position.is_still_valid(replayed)
         {

@@ -375,11 +375,11 @@ checks! {
             "{{ $value }} partitions of {{ $labels.instance }} have a hanging transaction, which blocks read_committed consumers"
         );
     JOBS_DISCARDED = "KafkaJobsDiscarded", Warning, Clients,
-        "The jobs stay in the topic until retention deletes them, and `ottla share describe GROUP` shows their offsets. To keep further ones, give the group a dead-letter topic and an ottla.share.retry.delay.ms.",
+        "Fix the cause, and run `ottla share redrive GROUP`. Retention keeps the jobs for the group's ottla.share.failed.hold.ms. With an ottla.share.retry.delay.ms, jobs outlast a short outage.",
         alert(
             "ottla_share_group_last_discarded_offset",
             "0m",
-            "Share group {{ $labels.group }} has discarded jobs of {{ $labels.topic }}-{{ $labels.partition }}, the last at offset {{ $value | printf \"%.0f\" }}"
+            "Share group {{ $labels.group }} has failed jobs in {{ $labels.topic }}-{{ $labels.partition }}, the last at offset {{ $value | printf \"%.0f\" }}"
         );
     JOB_LOCKS_EXPIRE = "KafkaJobLocksExpire", Warning, Clients,
         "Its jobs may run twice. Unless the worker hangs, lower the group's ottla.share.delivery.max.records, or raise its share.record.lock.duration.ms.",

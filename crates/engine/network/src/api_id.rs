@@ -6,13 +6,14 @@ use protocol::governance::GOVERNANCE_API_KEY;
 use protocol::header::begin_response;
 use protocol::lower_offsets::LOWER_OFFSETS_API_KEY;
 use protocol::mirroring::MIRRORING_API_KEY;
+use protocol::queues::QUEUES_API_KEY;
 use protocol::schema_registry::SCHEMA_REGISTRY_API_KEY;
 use protocol::tables::TABLES_API_KEY;
 use protocol::wire::Result;
 use protocol::{ApiKey, Decoder, Encoder, Message as _, RequestHeader, ResponseHeader};
 
 /// The index of the first private API, which is above all of Kafka's keys.
-const PRIVATE_INDEX: u8 = 120;
+const PRIVATE_INDEX: u8 = 112;
 /// The header versions that have tagged fields. Private APIs always use them.
 const REQUEST_HEADER_VERSION: i16 = 2;
 const RESPONSE_HEADER_VERSION: i16 = 1;
@@ -28,6 +29,7 @@ pub enum ApiId {
     Tables,
     Governance,
     LowerOffsets,
+    Queues,
 }
 
 impl ApiId {
@@ -40,6 +42,7 @@ impl ApiId {
             Self::Tables,
             Self::Governance,
             Self::LowerOffsets,
+            Self::Queues,
         ];
         ApiKey::ALL.iter().copied().map(Self::Kafka).chain(private)
     }
@@ -55,6 +58,7 @@ impl ApiId {
             TABLES_API_KEY => Some(Self::Tables),
             GOVERNANCE_API_KEY => Some(Self::Governance),
             LOWER_OFFSETS_API_KEY => Some(Self::LowerOffsets),
+            QUEUES_API_KEY => Some(Self::Queues),
             _ => ApiKey::from_code(code).map(Self::Kafka),
         }
     }
@@ -79,6 +83,7 @@ impl ApiId {
             Self::Tables => PRIVATE_INDEX + 4,
             Self::Governance => PRIVATE_INDEX + 5,
             Self::LowerOffsets => PRIVATE_INDEX + 6,
+            Self::Queues => PRIVATE_INDEX + 7,
         }
     }
 
@@ -93,6 +98,7 @@ impl ApiId {
             Self::Tables => "Tables",
             Self::Governance => "Governance",
             Self::LowerOffsets => "LowerOffsets",
+            Self::Queues => "Queues",
         }
     }
 

@@ -85,7 +85,9 @@ metrics! {
     SHARE_JOBS = Gauge "ottla_share_group_unfinished_jobs" ["group", "topic", "state"];
     /// Jobs of a share group by outcome: done, dead_lettered, discarded or deleted. Also counts the events retried, timed_out and expired.
     SHARE_JOB_OUTCOMES = Counter "ottla_share_group_jobs_total" ["group", "topic", "outcome"];
-    /// Offset of the job that a share group has last discarded, unless for its age. Absent an hour later.
+    /// Jobs of a share group that have failed or expired and wait for a redrive, in the partitions that this broker leads.
+    SHARE_FAILED_JOBS = Gauge "ottla_share_group_failed_jobs" ["group", "topic"];
+    /// Highest offset of the failed jobs for which retention waits, other than expired ones. Absent if there is none.
     SHARE_LAST_DISCARDED = Gauge "ottla_share_group_last_discarded_offset" ["group", "topic", "partition"];
     /// 1 while a share group's locks keep expiring, with the client that held the last one. Otherwise absent.
     SHARE_LOCKS_EXPIRE = Gauge "ottla_share_group_locks_expiring" ["group", "topic", "partition", "worker"];

@@ -111,6 +111,15 @@ const GOVERNANCE_PERMISSIONS: &[Permission] = &[
 const LOWER_OFFSETS_PERMISSIONS: &[Permission] =
     &[permission(Operation::ClusterAction, ResourceType::Cluster, Refused)];
 
+/// The permissions of Ottla's private Queues API. The operation selects among them.
+const QUEUES_PERMISSIONS: &[Permission] = &[
+    permission(Operation::Read, ResourceType::Group, Refused).when("to redrive or forget failed jobs"),
+    permission(Operation::Read, ResourceType::Topic, Refused).when("likewise"),
+    permission(Operation::Describe, ResourceType::Group, Refused).when("to list them"),
+    permission(Operation::Describe, ResourceType::Topic, Refused).when("likewise"),
+    permission(Operation::ClusterAction, ResourceType::Cluster, Refused).when("between nodes"),
+];
+
 macro_rules! table {
     ($($($api:ident)|+ => [$($operation:ident $type:ident $on_denial:ident $($condition:literal)?),*];)*) => {
         /// Returns the permissions that the API requires on a broker listener, or on a controller listener if
@@ -125,6 +134,7 @@ macro_rules! table {
                 ApiId::Tables => TABLES_PERMISSIONS,
                 ApiId::Governance => GOVERNANCE_PERMISSIONS,
                 ApiId::LowerOffsets => LOWER_OFFSETS_PERMISSIONS,
+                ApiId::Queues => QUEUES_PERMISSIONS,
                 $(ApiId::Kafka($(ApiKey::$api)|+) => const { &[$(
                     permission(Operation::$operation, ResourceType::$type, $on_denial)$(.when($condition))?
                 ),*] },)*

@@ -55,6 +55,7 @@ pub(super) async fn join(
         authorization: components.authorization,
         end_offsets: EndOffsets::new(&live, &replicas),
         retention_time,
+        job_holds: Arc::default(),
         restored_logs: node::restored_logs::RestoredLogs::default(),
         tables: node::table_topics::TableService::default(),
         live,

@@ -32,8 +32,8 @@ impl LeaderPass<'_> {
             log_start_offset: offsets.log_start_offset,
             local_only_bytes,
         });
-        if let Some(wanted) = expired.log_start_offset.filter(|_| config.hold.is_some())
-            && let up_to = log_start::releasable(self.partition, self.epoch, wanted).await?
+        if let Some(wanted) = expired.log_start_offset
+            && let up_to = log_start::releasable(&self.node, self.partition, self.epoch, wanted).await?
             && up_to < wanted
         {
             let log_start_offset = up_to.max(offsets.log_start_offset);

@@ -146,6 +146,10 @@ config_keys! {
     /// Time from a record's timestamp after which it is dead-lettered or discarded instead of delivered; 0 for no limit.
     OTTLA_SHARE_RECORD_MAX_AGE_MS = "ottla.share.record.max.age.ms",
         long().default("0").at_least(0).per_entity().medium();
+    /// How long after its failure, or its redrive, a job keeps retention from deleting it. Retention never waits on a disk
+    /// that is nearly full.
+    OTTLA_SHARE_FAILED_HOLD_MS = "ottla.share.failed.hold.ms",
+        long().default("604800000").at_least(0).per_entity().medium();
     /// The dead letters that `ottla share redrive` has sent back. The command sets it; unset it to send them again.
     OTTLA_SHARE_REDRIVE_POSITION = "ottla.share.redrive.position", string().default("").per_entity().low();
 }

@@ -36,7 +36,8 @@ impl World {
         let old_start = replica.lock().earliest_offset().0;
         let old_bytes = replica.lock().size_bytes();
         let owner = Owner(self.config.clone());
-        replica.logs.enforce_retention(&owner, &|_| role == Role::Leader, Millis(self.now));
+        let held_from = (role == Role::Leader).then_some(Offset(i64::MAX));
+        replica.logs.enforce_retention(&owner, &|_| held_from, Millis(self.now));
         let start = replica.log.lock()?.earliest_offset().0;
         let node = &self.nodes[role as usize];
         if role == Role::Leader && self.is_all_expired() && !node.may_fail() && node.harmed.is_none() {

@@ -241,7 +241,7 @@ fn a_recovered_log_that_no_client_uses_commits_its_records_and_follows_its_setti
     logs.recover(1, &replicas, NOW);
     let expired_with = |retention_ms| {
         replicas.topic("t").unwrap().settings.config.store(LogConfig { retention_ms, ..config.clone() });
-        logs.enforce_retention(&replicas, &|_| true, Millis(1 << 50)).expired.segments()
+        logs.enforce_retention(&replicas, &|_| Some(Offset(i64::MAX)), Millis(1 << 50)).expired.segments()
     };
     assert_eq!([-1, 1].map(expired_with), [0, 1]);
 }
@@ -253,7 +253,7 @@ fn a_trimmed_segment_is_removed_after_a_clean_restart() {
     stopped.topic("t").unwrap().partition(0).unwrap().delete_records(None, NOW).unwrap();
     stopped.host.log_manager.close(1);
     let replicas = start(&fs.crash_of_process(), &config, &image);
-    replicas.host.log_manager.enforce_retention(&replicas, &|_| true, NOW);
+    replicas.host.log_manager.enforce_retention(&replicas, &|_| Some(Offset(i64::MAX)), NOW);
     assert_eq!(replicas.host.log_manager.segments_deleted(), 1);
 }
 

@@ -27,7 +27,7 @@ impl Log {
         if now.0.saturating_sub(since.0) >= hold.ms || self.is_disk_nearly_full() { wanted } else { needed }
     }
 
-    fn is_disk_nearly_full(&self) -> bool {
+    pub(super) fn is_disk_nearly_full(&self) -> bool {
         let space = platform::file_system::space(&self.location.dir);
         self.location.fs.check_accepts_records().is_err()
             || space.is_ok_and(|space| space.available_bytes < space.total_bytes / FREE_DIVISOR)

@@ -112,7 +112,7 @@ impl Log {
     ) -> Result<Expired, StorageError> {
         let mut expired = Expired::default();
         loop {
-            expired.add(self.enforce_retention_as(true, high_watermark, now)?);
+            expired.add(self.enforce_retention_as(Some(Offset(i64::MAX)), high_watermark, now)?);
             if !std::mem::take(&mut expired.is_unfinished) {
                 return Ok(expired);
             }
@@ -120,16 +120,17 @@ impl Log {
     }
 
     /// One step of [`Self::enforce_retention`], short enough for the log's lock. Only a leader may advance the log start offset; a
-    /// follower removes what the leader has deleted.
+    /// follower removes what the leader has deleted. `held_from` is `None` for a follower. A leader keeps the records from that offset on,
+    /// unless the disk is nearly full.
     pub(crate) fn enforce_retention_as(
         &mut self,
-        is_leader: bool,
+        held_from: Option<Offset>,
         high_watermark: Offset,
         now: Millis,
     ) -> Result<Expired, StorageError> {
         let mut expired = self.enforce_local_retention(high_watermark, now)?;
-        if is_leader && self.config.cleanup_policy.delete {
-            expired.add(self.delete_expired(high_watermark, now)?);
+        if let Some(held_from) = held_from.filter(|_| self.config.cleanup_policy.delete) {
+            expired.add(self.delete_expired(held_from, high_watermark, now)?);
         }
         if self.is_active_segment_deleted() && self.may_roll() {
             self.roll(self.log_end_offset, now)?;
@@ -161,7 +162,12 @@ impl Log {
             && self.stored.as_ref().is_some_and(|stored| stored.active().size > 0)
     }
 
-    fn delete_expired(&mut self, high_watermark: Offset, now: Millis) -> Result<Expired, StorageError> {
+    fn delete_expired(
+        &mut self,
+        held_from: Offset,
+        high_watermark: Offset,
+        now: Millis,
+    ) -> Result<Expired, StorageError> {
         // Earlier records exist only in remote storage and may have newer timestamps, so time-based retention
         // is left to the code that tracks them.
         let has_earlier = self.earliest_offset() < self.log_start_offset;
@@ -174,8 +180,9 @@ impl Log {
             counts_from_append: false,
         };
         let (mut expired, mut new_start) = self.expired(limits, high_watermark, now)?;
+        let is_held = held_from < new_start && !self.is_disk_nearly_full();
         if expired.segments() > 0
-            && let up_to = self.releasable(new_start, now)
+            && let up_to = self.releasable(if is_held { held_from } else { new_start }, now)
             && up_to < new_start
         {
             (expired, new_start) = self.expired(Limits { up_to, ..limits }, high_watermark, now)?;

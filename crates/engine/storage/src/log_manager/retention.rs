@@ -57,11 +57,12 @@ impl LogManager {
     /// Enforces retention on every owned log; see [`crate::Log::enforce_retention`]. Then writes the
     /// checkpoints if necessary, so that the files can be deleted.
     ///
-    /// Only where this broker `leads` do records expire. A follower with a wrong clock would otherwise delete them everywhere once it leads.
+    /// Records expire only before the offset that `held_from` returns. That is `None` unless this broker leads the partition: a follower
+    /// with a wrong clock would otherwise delete records everywhere once it leads.
     pub fn enforce_retention(
         &self,
         owners: &dyn LogOwners,
-        leads: &dyn Fn(&TopicPartition) -> bool,
+        held_from: &dyn Fn(&TopicPartition) -> Option<Offset>,
         now: Millis,
     ) -> RetentionPass {
         let mut pass = RetentionPass::default();
@@ -83,7 +84,7 @@ impl LogManager {
                 self.release_descriptors();
                 // A failure is reported with the directory, and only delays that roll.
                 drop(self.note_in_checkpoints(&log));
-                let expired = log.enforce_retention(&|| leads(&partition), now);
+                let expired = log.enforce_retention(&|| held_from(&partition), now);
                 pass.expired.add(expired);
                 if expired.segments() < SEGMENTS_PER_STEP as u64 {
                     break;
@@ -144,22 +145,22 @@ impl LogManager {
 
 impl ManagedLog {
     /// Works in steps, each with the role and the settings that are current then.
-    fn enforce_retention(self: &Arc<Self>, leads: &dyn Fn() -> bool, now: Millis) -> Expired {
+    fn enforce_retention(self: &Arc<Self>, held_from: &dyn Fn() -> Option<Offset>, now: Millis) -> Expired {
         let mut expired = Expired::default();
         loop {
-            expired.add(self.step_retention(leads(), now));
+            expired.add(self.step_retention(held_from(), now));
             if !std::mem::take(&mut expired.is_unfinished) || !self.responds() {
                 return expired;
             }
         }
     }
 
-    fn step_retention(self: &Arc<Self>, is_leader: bool, now: Millis) -> Expired {
+    fn step_retention(self: &Arc<Self>, held_from: Option<Offset>, now: Millis) -> Expired {
         let high_watermark = self.high_watermark();
         let Ok(mut log) = self.lock() else { return Expired::default() };
         let (segments, start) = (log.segment_count(), log.earliest_offset());
         let expired =
-            with_share_of(User::Retention, || log.enforce_retention_as(is_leader, high_watermark, now));
+            with_share_of(User::Retention, || log.enforce_retention_as(held_from, high_watermark, now));
         let (has_rolled, has_deleted) = (log.segment_count() > segments, log.earliest_offset() > start);
         drop(log);
         if has_deleted && let Some(listener) = self.listener() {

@@ -64,9 +64,8 @@ fn bounded<T>(fs: &SimFs, step: impl FnOnce() -> T) -> T {
 
 /// Returns the log start offset after retention.
 fn retain(fs: &SimFs, log: &mut Log, now: i64) -> i64 {
-    while bounded(fs, || log.enforce_retention_as(true, Offset(i64::MAX), Millis(now))).unwrap().is_unfinished
-    {
-    }
+    let end = Offset(i64::MAX);
+    while bounded(fs, || log.enforce_retention_as(Some(end), end, Millis(now))).unwrap().is_unfinished {}
     log.log_start_offset().0
 }
 

@@ -103,7 +103,10 @@ fn many_segments_are_deleted_in_one_pass_and_in_short_steps() {
     (0..300).for_each(|_| append(&log));
     log.set_high_watermark(Offset(300));
     let step = log.lock().unwrap().enforce_retention(Offset(300), NOW).unwrap().segments();
-    assert_eq!((step, logs.enforce_retention(&|_: &_| None, &|_| true, NOW).expired.segments()), (64, 236));
+    assert_eq!(
+        (step, logs.enforce_retention(&|_: &_| None, &|_| Some(Offset(i64::MAX)), NOW).expired.segments()),
+        (64, 236)
+    );
     assert_eq!(
         (log.lock().unwrap().segment_count(), names_like(&fs, "/a/orders-0", ".log.deleted").len()),
         (1, 300)

@@ -60,7 +60,11 @@ fn write(logs: &LogManager, local_start: i64) -> ProducerState {
     log.set_copied_up_to(Offset(local_start));
     drop(log);
     managed.set_high_watermark(Offset(5));
-    logs.enforce_retention(&|_: &_| Some((id(7), config())), &|_| true, Millis(1 << 40));
+    logs.enforce_retention(
+        &|_: &_| Some((id(7), config())),
+        &|_| Some(model::Offset(i64::MAX)),
+        Millis(1 << 40),
+    );
     logs.write_checkpoints();
     assert_eq!(managed.lock().unwrap().log_start_offset(), Offset(local_start));
     producers

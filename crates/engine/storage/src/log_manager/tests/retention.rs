@@ -38,7 +38,11 @@ fn closed(fs: &SimFs, count: i32, timestamps: &[i64]) -> LogManager {
 }
 
 fn pass(logs: &LogManager, retention_ms: i64, now: i64) -> RetentionPass {
-    logs.enforce_retention(&|_: &_| Some((id(7), config(retention_ms))), &|_| true, Millis(now))
+    logs.enforce_retention(
+        &|_: &_| Some((id(7), config(retention_ms))),
+        &|_| Some(model::Offset(i64::MAX)),
+        Millis(now),
+    )
 }
 
 fn starts(logs: &LogManager, count: i32) -> Vec<i64> {
@@ -70,7 +74,12 @@ fn sizes_and_policies_count_for_logs_that_are_not_open() {
     let with = |retention_bytes: i64, delete: bool| {
         let mut config = LogConfig { retention_bytes, ..config(-1) };
         config.cleanup_policy.delete = delete;
-        logs.enforce_retention(&move |_: &_| Some((id(7), config.clone())), &|_| true, Millis(1 << 40)).opened
+        logs.enforce_retention(
+            &move |_: &_| Some((id(7), config.clone())),
+            &|_| Some(model::Offset(i64::MAX)),
+            Millis(1 << 40),
+        )
+        .opened
     };
     assert_eq!([with(-1, true), with(2 * bytes + 1, true), with(0, false)], [0, 0, 0]);
     assert_eq!(with(2 * bytes, true), 1);
@@ -98,7 +107,7 @@ fn pass_limits_the_logs_scanned_and_opened() {
 fn unknown_logs_and_those_of_other_topics_stay() {
     let fs = SimFs::new();
     let logs = closed(&fs, 1, &[1_000]);
-    let nothing = logs.enforce_retention(&|_: &_| None, &|_| true, Millis(1 << 40));
+    let nothing = logs.enforce_retention(&|_: &_| None, &|_| Some(model::Offset(i64::MAX)), Millis(1 << 40));
     assert_eq!(nothing, RetentionPass::default());
 }
 
@@ -196,7 +205,7 @@ fn a_follower_expires_only_what_its_leader_has_deleted() {
     let end =
         log.lock().unwrap().append_as_leader(&batch, model::LeaderEpoch(1), NOW).unwrap().last_offset.0 + 1;
     log.set_high_watermark(Offset(end));
-    let expire = || logs.enforce_retention(&|_: &_| None, &|_| false, Millis(1 << 50)).expired.segments();
+    let expire = || logs.enforce_retention(&|_: &_| None, &|_| None, Millis(1 << 50)).expired.segments();
     assert_eq!((expire(), log.lock().unwrap().log_start_offset()), (0, Offset(0)));
     log.lock().unwrap().delete_records_before(Offset(end)).unwrap();
     expire();
@@ -212,7 +221,7 @@ fn a_follower_removes_an_active_segment_that_has_only_deleted_records() {
         append(&log, &[NOW.0, NOW.0]);
         log.lock().unwrap().delete_records_before(Offset(2)).unwrap();
         if is_idle {
-            logs.enforce_retention(&|_: &_| None, &|_| false, NOW);
+            logs.enforce_retention(&|_: &_| None, &|_| None, NOW);
         } else {
             append(&log, &[NOW.0]);
         }
@@ -230,6 +239,6 @@ fn frequent_purges_share_a_segment() {
         log.lock().unwrap().delete_records_before(Offset(end)).unwrap();
     }
     assert_eq!(log.lock().unwrap().segment_count(), 2);
-    logs.enforce_retention(&|_: &_| None, &|_| true, NOW);
+    logs.enforce_retention(&|_: &_| None, &|_| Some(model::Offset(i64::MAX)), NOW);
     assert_eq!(log.lock().unwrap().size_bytes(), 0);
 }

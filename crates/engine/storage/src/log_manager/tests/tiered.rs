@@ -38,7 +38,11 @@ fn after_a_power_cut_the_disk_has_no_gap_that_remote_storage_would_have_to_fill(
         log.lock().unwrap().set_copied_up_to(Offset(6));
         // Fail at an arbitrary step in the removal of six segments.
         fs.fail_operation(seed * 2, platform::Errno::IO);
-        logs.enforce_retention(&|_: &_| Some((id(7), config())), &|_| true, Millis(1 << 40));
+        logs.enforce_retention(
+            &|_: &_| Some((id(7), config())),
+            &|_| Some(Offset(i64::MAX)),
+            Millis(1 << 40),
+        );
         let fs = fs.crash(seed);
         fs.heal();
         let logs = open(&fs, &["/a"]);
