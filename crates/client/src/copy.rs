@@ -26,3 +26,10 @@ pub type Key = (Arc<str>, i32);
 
 /// Empty fetches allowed before we check whether the range is a compaction gap.
 pub const EMPTY_FETCHES_MAX: u32 = 3;
+
+/// Returns whether a topic has its brokers' own state, and so is never copied. Ottla also lists its audit topic as internal, but that has no
+/// such name.
+#[must_use]
+pub fn holds_cluster_state(topic: &crate::Topic) -> bool {
+    topic.is_internal && topic.name.starts_with('_')
+}

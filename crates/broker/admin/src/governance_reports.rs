@@ -87,7 +87,7 @@ pub(crate) fn consequences(
     report
 }
 
-/// Returns the violated rules, and the ACLs whose principal matches no client. They concern the whole cluster, so only one broker reports them.
+/// Returns the violated rules, the tenants without owners, and the ACLs whose principal matches no client. They concern the whole cluster, so only one broker reports them.
 pub(crate) fn findings(node: &Node) -> Vec<Finding> {
     let (image, config) = (node.image(), KeyRules::of(node));
     if image.brokers().find(|broker| !broker.fenced).is_none_or(|first| first.id != node.node_id) {
@@ -106,6 +106,14 @@ pub(crate) fn findings(node: &Node) -> Vec<Finding> {
                 .with("TENANT", &tenant.name)
         },
     );
+    // Without an authorizer, no tenant can have owners.
+    let ownable =
+        image.tenants().iter().filter(|it| node.authorization.is_some() && it.name != DEFAULT_TENANT);
+    let ownerless = ownable.filter(|it| it.without_revoked_owners(image.acls()).owners.is_empty());
+    let ownerless = ownerless.map(|Tenant { name, .. }| {
+        let message = format!("Tenant {name} has no owners");
+        checks::TENANT_WITHOUT_OWNERS.finding(format!("tenant {name}"), message).with("TENANT", name)
+    });
     let reads_groups = node.config.reads_groups();
     let unmatched = image.acls().principals().into_iter().filter_map(|principal| {
         let reason = match &*principal.kind {
@@ -122,7 +130,7 @@ pub(crate) fn findings(node: &Node) -> Vec<Finding> {
         let message = format!("The ACLs of {name} match no client: {reason}");
         Some(checks::ACL_MATCHES_NOBODY.finding(name.clone(), message).with("PRINCIPAL", name))
     });
-    [first_of(violated), first_of(unmatched)].concat()
+    [first_of(violated), first_of(ownerless), first_of(unmatched)].concat()
 }
 
 /// Returns the first findings. The last of them says how many are left out.

@@ -18,10 +18,10 @@ use findings::Finding;
 use groups::Groups;
 use groups::group_coordinator::GroupCoordinator;
 use metadata::{MetadataDelta, MetadataImage};
-use node::Node;
 use node::api::Api;
 use node::context::ServiceContext;
 use node::service::{Service, Tasks};
+use node::{Node, clock};
 use share::Share;
 use tokio::sync::Notify;
 
@@ -79,6 +79,7 @@ impl Service for Admin {
     fn findings(&self) -> Vec<Finding> {
         [
             governance_reports::findings(&self.node),
+            self.node.controller_channel.refused_topics.findings(&self.node.image(), clock::monotonic()),
             replica_reports::finding(&self.node).into_iter().collect(),
             setting_reports::findings(&self.node, &self.settings_at_start),
         ]

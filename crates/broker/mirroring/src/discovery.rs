@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use client::copy::holds_cluster_state;
 use client::{Metadata, Topic, Topics};
 use metadata::{MetadataImage, MirrorPhase, MirrorTopic, StopPoint, TopicImage};
 use model::ErrorCode;
@@ -89,8 +90,10 @@ pub(crate) async fn discover(
 impl Subject<'_> {
     fn classify(&self, metadata: &Metadata, links: &BTreeMap<String, Link>) -> Discovery {
         let (known, mut found) = (known(self.image, self.name), Discovery::default());
-        for topic in
-            metadata.topics.iter().filter(|topic| !topic.is_internal && topic.error == ErrorCode::None)
+        for topic in metadata
+            .topics
+            .iter()
+            .filter(|topic| !holds_cluster_state(topic) && topic.error == ErrorCode::None)
         {
             let id = topic.id.to_string();
             let link = links.get(&*topic.name).filter(|link| link.topic_id == id);

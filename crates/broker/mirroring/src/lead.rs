@@ -168,11 +168,13 @@ fn new_topic(
     let there = topic.partitions.iter().map(|partition| partition.replicas.len()).min().unwrap_or(1);
     let replicas =
         node::topics::at_least_default_factor(config, &image, i16::try_from(there).unwrap_or(i16::MAX));
+    let initial = Rules::new(config, &image).initial(name, settings, there, model::clamp::limit(replicas));
     NewTopic {
         name: name.to_owned(),
         partitions: topic.partitions.len().min(i32::MAX as usize) as i32,
         replication_factor: node::topics::requested_factor(config, replicas),
-        settings: Rules::new(config, &image).initial(name, settings, there, model::clamp::limit(replicas)),
+        derived: initial.keys().filter(|key| !settings.is_named(key)).cloned().collect(),
+        settings: initial,
         state: state.clone(),
     }
 }

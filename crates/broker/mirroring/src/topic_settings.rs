@@ -2,10 +2,11 @@
 
 use client::copy::{BROKER_SPECIFIC_SETTINGS, Settings, TopicSettings, fit_to_replicas, is_retention};
 use config::{Config, TopicConfig, keys};
+use controller::TopicLayers;
 use metadata::{ConfigImage, ConfigResource, MetadataImage};
 use model::BrokerId;
 
-use crate::update::SettingChanges;
+use crate::update::{SettingChanges, TO_INHERITED};
 
 /// The starts of settings that depend on a cluster's hardware. A new topic takes the source's if it can, and they are not synced.
 const INITIAL_ONLY: [&str; 3] = ["min.insync.replicas", "remote.", "local.retention."];
@@ -20,6 +21,7 @@ fn is_synced(key: &str) -> bool {
     !starts_with_any(key, &INITIAL_ONLY)
         && !starts_with_any(key, &LOCAL)
         && !BROKER_SPECIFIC_SETTINGS.contains(&key)
+        && !TopicLayers::is_mark(key)
 }
 
 /// The defaults and rules of this cluster.
@@ -101,7 +103,13 @@ impl<'a> Rules<'a> {
             .iter()
             .filter(|(key, value)| known.get(key) != Some(value))
             .map(|(key, value)| (key.clone(), Some(value.clone())));
-        removed.chain(set).filter(|(key, _)| is_synced(key)).collect()
+        // What no user has named in the source goes into the inherited layer, also if release 0.5 has copied it.
+        let derived = wanted.iter().filter(|(key, value)| {
+            let is_settled = known.get(key) == Some(value.as_str()) && TopicLayers::is_marked(&known, key);
+            is_synced(key) && !source.is_named(key) && !is_settled
+        });
+        let derived = derived.map(|(key, _)| ([TO_INHERITED, key].concat(), None));
+        removed.chain(set).filter(|(key, _)| is_synced(key)).chain(derived).collect()
     }
 }
 
@@ -134,8 +142,7 @@ fn copy_keeps_the_retention_of_its_source_and_its_own_durability() {
         rules.initial("t", &source, 3, 3),
         settings(&[synced[0], synced[1], synced[2], ("min.insync.replicas", "2")])
     );
-    assert_eq!(
-        rules.changes("t", &source),
-        synced.map(|(key, value)| (key.to_owned(), Some(value.to_owned())))
-    );
+    let set = synced.map(|(key, value)| (key.to_owned(), Some(value.to_owned())));
+    let derived = ["retention.bytes", "retention.ms"].map(|key| ([TO_INHERITED, key].concat(), None));
+    assert_eq!(rules.changes("t", &source), [&set[..], &derived].concat());
 }

@@ -2,7 +2,7 @@
 //!
 //! A sender repeats a change whose response was lost, so each has no further effect the second time.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use client::admin::mirrors::Connection;
 use metadata::{Mirror, MirrorTopic, StopPoint};
@@ -125,12 +125,19 @@ pub(crate) struct Adoption {
 /// New values by key. `None` removes the setting.
 pub(crate) type SettingChanges = Vec<(String, Option<String>)>;
 
+/// Precedes a key in [`SettingChanges`], without a value, to move its setting to the topic's inherited layer. For a controller of release 0.5,
+/// that removes a key that is not set.
+pub(crate) const TO_INHERITED: &str = "inherit/";
+
 #[derive(Clone, Serialize, Deserialize)]
 pub(crate) struct NewTopic {
     pub(crate) name: String,
     pub(crate) partitions: i32,
     pub(crate) replication_factor: i16,
     pub(crate) settings: BTreeMap<String, String>,
+    /// The keys of `settings` that no user has named in the source.
+    #[serde(default)]
+    pub(crate) derived: BTreeSet<String>,
     /// Only what identifies the source is used.
     pub(crate) state: MirrorTopic,
 }

@@ -20,6 +20,7 @@ use crate::lead::{access, setting_changes};
 use crate::running::{Led, Running, RunningMirrors};
 use crate::settings::Patterns;
 use crate::source;
+use crate::update::TO_INHERITED;
 
 pub(crate) async fn verify(
     node: &Node,
@@ -91,7 +92,7 @@ async fn metadata(running: &Running, filter: &Patterns, is_whole: bool) -> Resul
         let describe = |(key, value): &(String, Option<String>)| {
             format!("topic {}: {key} is {} in the source", topic.name, value.as_deref().unwrap_or("not set"))
         };
-        differences.extend(changes.iter().map(describe));
+        differences.extend(changes.iter().filter(|(key, _)| !key.starts_with(TO_INHERITED)).map(describe));
     }
     if is_whole {
         differences.extend(found.conflicts.into_iter().chain(problems));

@@ -5,6 +5,7 @@ mod cluster;
 mod jmx;
 mod process;
 mod quotas;
+mod refusals;
 mod requests;
 mod resources;
 mod topics;
@@ -83,6 +84,7 @@ impl Scraper {
             }
             requests::collect(node, &mut memory, now.monotonic, &mut families);
             families.set(catalog::TELEMETRY_CLIENTS, &[], telemetry.client_count(now.monotonic));
+            refusals::collect(node, &mut families);
             resources::collect(node, &mut families);
             node.duties.collect(now.wall, &mut families);
             quotas::collect(node, &mut families);

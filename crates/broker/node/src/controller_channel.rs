@@ -2,6 +2,7 @@
 
 mod leadership;
 mod on_behalf;
+mod refused_topics;
 mod topic_creation;
 
 use std::collections::HashMap;
@@ -26,6 +27,7 @@ use security::Principal;
 use tokio::time::Instant;
 
 pub use on_behalf::Requester;
+pub use refused_topics::RefusedTopics;
 
 /// Timeout for the node's own requests to the active controller.
 pub const REQUEST_TIMEOUT: Duration = Duration::from_secs(20);
@@ -94,6 +96,7 @@ pub struct ControllerChannel {
     /// Serves requests while the active controller is in this process.
     in_process: OnceLock<Box<dyn InProcessHandler>>,
     security: PeerSecurity,
+    pub refused_topics: RefusedTopics,
 }
 
 /// Reason why an attempt failed.
@@ -125,7 +128,14 @@ pub enum Forwarded {
 impl ControllerChannel {
     /// `security` holds the settings for connecting to controller listeners.
     pub fn new(node_id: BrokerId, controller: Arc<Controller>, security: PeerSecurity) -> Self {
-        Self { node_id, controller, clients: Mutex::default(), in_process: OnceLock::new(), security }
+        Self {
+            node_id,
+            controller,
+            clients: Mutex::default(),
+            in_process: OnceLock::new(),
+            security,
+            refused_topics: RefusedTopics::default(),
+        }
     }
 
     /// Enables in-process requests.

@@ -64,6 +64,12 @@ pub fn is_audit_topic(config: &Config, name: &str) -> bool {
     config.get_str(keys::OTTLA_AUDIT) == "topic" && config.get_str(keys::OTTLA_AUDIT_TOPIC) == name
 }
 
+/// Returns whether clients see the topic as internal, so that tools which delete unlisted topics skip it.
+#[must_use]
+pub fn is_listed_as_internal(config: &Config, name: &str) -> bool {
+    is_internal(name) || is_audit_topic(config, name)
+}
+
 /// Returns whether a topic may validate its records against the schema registry. Those that brokers write to may not.
 #[must_use]
 pub fn may_validate_schemas(config: &Config, name: &str) -> bool {

@@ -68,7 +68,7 @@ pub(crate) fn forward(
             match context.node.controller_channel.forward(&frame, peer, &context.principal).await {
                 Forwarded::Answered(answer) => {
                     (steps.after)(&context).await;
-                    errors::note(&context, &answer);
+                    errors::note(&context, &input, &answer);
                     return response(&context, &answer);
                 }
                 Forwarded::Malformed => break,

@@ -93,12 +93,16 @@ pub(crate) struct TableCollector(pub(crate) Arc<Tables>);
 impl Collector for TableCollector {
     fn collect(&mut self, _: Now, families: &mut Families) {
         let node = &self.0.host.node;
-        for (report, _) in owned(&self.0) {
+        for (report, incident_ms) in owned(&self.0) {
             if !families.admits(Named::Topic(&report.topic)) {
                 continue;
             }
             let name = &*report.name;
             families.set(catalog::TABLE_STATE, &[name, &report.state], 1_u64);
+            if let Some(at) = incident_ms {
+                let age = clamp::timeout(clock::now().0 - at);
+                families.set(catalog::TABLE_INCIDENT_AGE, &[name], age.as_secs_f64());
+            }
             let Some(lag_ms) = report.lag_ms else { continue };
             families.set(catalog::TABLE_LAG, &[name], clamp::timeout(lag_ms).as_secs_f64());
             let settings = table_topics::settings(&node.config, &node.image(), &report.topic);

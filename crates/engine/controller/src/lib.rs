@@ -32,6 +32,7 @@ mod rewind;
 mod tenant_rules;
 #[cfg(test)]
 mod test_rules;
+mod topic_layers;
 mod topic_rules;
 mod voters;
 
@@ -78,5 +79,6 @@ pub use quorum::{
 };
 pub use raft::{ConnectFailure, QuorumRecovery, SnapshotId, SnapshotOptions, write_first_voters};
 pub use tenant_rules::TenantRules;
+pub use topic_layers::TopicLayers;
 pub use topic_rules::TopicRules;
 pub use voters::{Voter, VoterListener, VoterRequest, next_voter_request};

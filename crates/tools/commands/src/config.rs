@@ -220,7 +220,7 @@ fn item(config: &DescribeConfigsResourceResult) -> Value {
     json!({
         "key": &*config.name,
         "value": if config.is_sensitive { Some("(hidden)") } else { config.value.as_deref() },
-        "source": source(config.config_source).0,
+        "source": if configs::is_inherited(config) { "inherited" } else { source(config.config_source).0 },
         "read_only": config.read_only,
         "sensitive": config.is_sensitive,
         "default": default.and_then(|synonym| synonym.value.as_deref()),

@@ -154,7 +154,8 @@ async fn set(
     topic: &str,
     settings: impl IntoIterator<Item = (String, String)>,
 ) -> Result<(), Failure> {
-    let changes = settings.into_iter().map(|(key, value)| (key, configs::Change::Set, Some(value))).collect();
+    let changes =
+        settings.into_iter().map(|(key, value)| (key, configs::Change::Inherit, Some(value))).collect();
     let answers = configs::alter(
         &session.cluster,
         &[(Resource::new(ResourceKind::Topic, topic), changes)],

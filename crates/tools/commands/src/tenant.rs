@@ -4,7 +4,9 @@ use std::collections::BTreeMap;
 use std::process::ExitCode;
 
 use clap::{Args, Subcommand};
+use client::ClientError;
 use client::admin::governance::{self, Change, DescribeRequest, Tenant, TenantChange, TenantReport};
+use model::ErrorCode;
 use plans::Plan;
 use serde_json::{Value, json};
 use tenancy::{DEFAULT_PREFIX, DEFAULT_TENANT, is_setting, show_rule};
@@ -69,6 +71,9 @@ pub(crate) struct CreateArgs {
     /// The start of the names of its topics, groups and transactional ids, such as pay.
     #[arg(long)]
     prefix: String,
+    /// Succeed without a change if the tenant exists with other owners, rules or contact; an equal tenant is never an error
+    #[arg(long)]
+    if_not_exists: bool,
     #[command(flatten)]
     terms: Terms,
 }
@@ -109,7 +114,7 @@ pub(crate) fn run(verb: TenantVerb) -> ExitCode {
         TenantVerb::Describe(args) => {
             args.common.clone().run("tenant describe", async |s| describe(s, &args.tenant).await)
         }
-        TenantVerb::Create(CreateArgs { prefix, terms }) => {
+        TenantVerb::Create(CreateArgs { prefix, if_not_exists, terms }) => {
             let change = Change::CreateTenant(Tenant {
                 name: terms.tenant.clone(),
                 prefix,
@@ -118,7 +123,12 @@ pub(crate) fn run(verb: TenantVerb) -> ExitCode {
                 rules: terms.rule.into_iter().collect(),
             });
             terms.common.run("tenant create", async |s| {
-                apply(s, &terms.tenant, &change, ["created", "would create"]).await
+                match apply(s, &terms.tenant, &change, ["created", "would create"]).await {
+                    Err(error) if if_not_exists && error.code() == Some(ErrorCode::DuplicateResource) => {
+                        Ok(differs(&terms.tenant))
+                    }
+                    created => Ok(created?),
+                }
             })
         }
         TenantVerb::Set(SetArgs { remove_owner, remove_rule, terms }) => {
@@ -132,7 +142,7 @@ pub(crate) fn run(verb: TenantVerb) -> ExitCode {
                 rules,
             });
             terms.common.run("tenant set", async |s| {
-                apply(s, &terms.tenant, &change, ["changed", "would change"]).await
+                Ok(apply(s, &terms.tenant, &change, ["changed", "would change"]).await?)
             })
         }
         TenantVerb::Delete(args) => {
@@ -211,8 +221,20 @@ async fn describe(session: &Session, name: &str) -> Result<Outcome, Failure> {
         .text(text(fields.chain(rules).chain(violation_lines(&report)))))
 }
 
+fn differs(name: &str) -> Outcome {
+    let mut outcome = Outcome::default();
+    let line = format!("tenant {name} exists, but differs; `ottla tenant set` changes it");
+    outcome.done(&escape(&line), json!({ "tenant": name, "changed": false }));
+    outcome
+}
+
 /// `verbs` describe the change and its dry run.
-async fn apply(session: &Session, name: &str, change: &Change, verbs: [&str; 2]) -> Result<Outcome, Failure> {
+async fn apply(
+    session: &Session,
+    name: &str,
+    change: &Change,
+    verbs: [&str; 2],
+) -> Result<Outcome, ClientError> {
     const COLUMNS: &[Column] = &[col("TENANT", "tenant"), col("CHANGED", "changed")];
     let is_dry_run = session.common.dry_run;
     let report = governance::change(&session.cluster, change.clone(), is_dry_run).await?;

@@ -83,7 +83,12 @@ async fn alter(
     changes: &[KeyChange],
     validate_only: bool,
 ) -> Result<(), ClientError> {
-    let answers = configs::alter(cluster, &[(resource.clone(), changes.to_vec())], validate_only).await;
+    let mut changes = changes.to_vec();
+    // The user has named these keys and seen the plan, unlike with a tool that removes whatever its file omits.
+    for (_, change, _) in changes.iter_mut().filter(|(_, change, _)| *change == configs::Change::Delete) {
+        *change = configs::Change::Reset;
+    }
+    let answers = configs::alter(cluster, &[(resource.clone(), changes)], validate_only).await;
     answers.into_iter().try_for_each(|(_, altered)| altered)
 }
 

@@ -36,14 +36,16 @@ impl Settings {
         self.0.get(key).filter(|config| config.config_source == TOPIC)?.value.as_deref()
     }
 
-    /// Returns the value that a topic has without its own. DescribeConfigs does not reveal one that comes from a broker key in
+    /// Returns whether a topic's value follows the brokers' default.
+    pub(crate) fn follows_brokers(&self, key: &str) -> bool {
+        !self.0.get(key).is_some_and(configs::is_of_topic)
+    }
+
+    /// Returns the value that a topic has after a reset. DescribeConfigs does not reveal one that comes from a broker key in
     /// another unit, such as `log.retention.hours`.
     pub(crate) fn inherited(&self, key: &str) -> Option<String> {
         let config = self.0.get(key)?;
-        let value = match config.config_source {
-            TOPIC => &config.synonyms.iter().find(|synonym| synonym.source != TOPIC)?.value,
-            _ => &config.value,
-        };
+        let value = if configs::is_of_topic(config) { &config.synonyms.get(1)?.value } else { &config.value };
         value.as_deref().map(str::to_owned)
     }
 

@@ -1,4 +1,4 @@
-//! AlterConfigs, versions 0 to 2: replaces all settings of a topic, broker, group or client-metrics subscription.
+//! AlterConfigs, versions 0 to 2: replaces the own settings of a topic, broker, group or client-metrics subscription.
 //! Deprecated by IncrementalAlterConfigs, and still used by old tools.
 
 use std::ops::RangeInclusive;

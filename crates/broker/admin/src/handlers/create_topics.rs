@@ -14,9 +14,7 @@ use std::collections::{HashMap, HashSet};
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 
-use controller::TenantRules;
-use controller::{CreatedTopic, NewTopic};
-use metadata::ConfigImage;
+use controller::{CreatedTopic, NewTopic, TenantRules, TopicLayers};
 use model::{ApiError, BrokerId, ErrorCode, clamp};
 use network::connection::Reply;
 use node::context::RequestContext;
@@ -25,7 +23,7 @@ use node::topics::{CLUSTER_METADATA, validate_topic_name};
 use protocol::messages::create_topics::{
     CreatableTopic, CreatableTopicConfigs, CreatableTopicResult, CreateTopicsRequest, CreateTopicsResponse,
 };
-use protocol::{Decoder, Str};
+use protocol::{Decoder, Str, tags};
 use security::acl::{Operation, ResourceType};
 
 use super::config_permissions::check_export;
@@ -80,7 +78,12 @@ async fn create(context: RequestContext, request: CreateTopicsRequest) -> Create
         }
     }
     let throttle_time_ms = quota.throttle_time_ms();
-    CreateTopicsResponse { topics, throttle_time_ms, ..CreateTopicsResponse::default() }
+    let response = CreateTopicsResponse { topics, throttle_time_ms, ..CreateTopicsResponse::default() };
+    // A broker that has forwarded the request records its refusals itself.
+    if !request.validate_only && !context.on_controller {
+        context.node.controller_channel.refused_topics.note_response(&context.principal, &response);
+    }
+    response
 }
 
 /// Creates the topics that the quota allows. Only valid topics count against it.
@@ -154,6 +157,12 @@ fn new_topic(topic: &CreatableTopic) -> NewTopic {
             .iter()
             .map(|config| (text(&config.name), config.value.as_ref().map(text)))
             .collect(),
+        derived: topic
+            .configs
+            .iter()
+            .filter(|config| config.unknown_tags.has(tags::INHERITED_LAYER))
+            .map(|config| text(&config.name))
+            .collect(),
     }
 }
 
@@ -207,18 +216,12 @@ fn configs(
 ) -> Vec<CreatableTopicConfigs> {
     let node = &context.node;
     let (image, rules) = (node.image(), KeyRules::of(node));
-    let mut overrides = overrides(topic);
-    for (name, value) in TenantRules::new(&image, &rules).defaults(&topic.name) {
-        if overrides.get(name).is_none() {
-            overrides.set(name, Some(value));
-        }
-    }
-    let described =
-        topic_description::describe(node, &overrides, || model::clamp::limit(replication_factor)).into_iter();
-    described
+    let layers = TopicLayers::of_new_topic(&TenantRules::new(&image, &rules), &new_topic(topic));
+    topic_description::describe(node, &layers, clamp::limit(replication_factor))
+        .into_iter()
         .map(|config| CreatableTopicConfigs {
             // Echo the value as it was given, although `TRUE` and ` 1 ` are parsed as `true` and `1`.
-            value: overrides.get(&config.name).map(Into::into).or(config.value.map(Into::into)),
+            value: layers.stored().get(&config.name).map(Into::into).or(config.value.map(Into::into)),
             name: config.name.into(),
             read_only: config.is_read_only,
             config_source: config.source as i8,
@@ -244,9 +247,4 @@ fn describe_configs(
     let bytes = configs.iter().map(|config| size_of_val(config) + 2 * text_bytes(config));
     budget.take(bytes.sum()).map_err(|error| error.code)?;
     Ok(configs)
-}
-
-fn overrides(topic: &CreatableTopic) -> ConfigImage {
-    let set = topic.configs.iter().filter_map(|config| Some((&*config.name, config.value.as_deref()?)));
-    set.collect()
 }

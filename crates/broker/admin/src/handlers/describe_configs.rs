@@ -7,12 +7,14 @@ use std::collections::{HashSet, VecDeque};
 use std::ops::RangeInclusive;
 use std::rc::Rc;
 
+use crate::config_rules::KeyRules;
 use crate::topic_description;
 use config::keys::topic::{OTTLA_ERASE_LAST_TOMBSTONE, OTTLA_IMPORT_SOURCE_TOPIC_ID};
 use config::{
     ConfigKey, ConfigSource, DescribedConfig, describe_broker, describe_client_metrics,
     describe_default_broker, describe_group, describe_unset, keys,
 };
+use controller::TopicLayers;
 use indexmap::IndexMap;
 use logging::log_levels;
 use metadata::{ConfigImage, ConfigResource, ConfigResourceKind};
@@ -76,8 +78,8 @@ type Rows = Rc<[DescribeConfigsResourceResult]>;
 struct Describer<'a> {
     context: &'a RequestContext,
     request: &'a DescribeConfigsRequest,
-    /// The rows for the latest distinct overrides. A monitor asks for all topics, and most have the same few.
-    topics: VecDeque<(ConfigImage, Rows)>,
+    /// The rows for the latest distinct settings and replication factors. A monitor asks for all topics, and most have the same few.
+    topics: VecDeque<((TopicLayers, usize), Rows)>,
 }
 
 impl Describer<'_> {
@@ -91,23 +93,34 @@ impl Describer<'_> {
                            message was sent to an incompatible broker. See the broker logs for more details.";
             ApiError::new(ErrorCode::InvalidRequest, message)
         })?;
+        if kind == ConfigResourceKind::Topic {
+            return self.topic_rows(name);
+        }
         let image = self.context.node.image();
         let overrides = image.configs(&ConfigResource::new(kind, name)).cloned().unwrap_or_default();
-        let is_topic = kind == ConfigResourceKind::Topic;
-        if is_topic {
-            validate_topic_name(name)
-                .map_err(|message| ApiError::new(ErrorCode::InvalidTopicException, message))?;
-            image.topic(name).ok_or(ErrorCode::UnknownTopicOrPartition)?;
-            if let Some((_, rows)) = self.topics.iter().find(|(known, _)| *known == overrides) {
-                return Ok(Rc::clone(rows));
-            }
+        Ok(describe(self.context, kind, name, &overrides)?
+            .into_iter()
+            .map(|config| self.row(config))
+            .collect())
+    }
+
+    fn topic_rows(&mut self, name: &str) -> Result<Rows, ApiError> {
+        validate_topic_name(name)
+            .map_err(|message| ApiError::new(ErrorCode::InvalidTopicException, message))?;
+        let node = &self.context.node;
+        let image = node.image();
+        let topic = image.topic(name).ok_or(ErrorCode::UnknownTopicOrPartition)?;
+        let layers = TopicLayers::of(&image, &KeyRules::of(node), name);
+        let factor =
+            topic.partitions.iter().map(|partition| partition.replication_factor()).min().unwrap_or(1);
+        let inputs = (layers, factor);
+        if let Some((_, rows)) = self.topics.iter().find(|(known, _)| *known == inputs) {
+            return Ok(Rc::clone(rows));
         }
-        let configs = describe(self.context, kind, name, &overrides)?;
+        let configs = topic_description::describe(node, &inputs.0, factor);
         let rows: Rows = configs.into_iter().map(|config| self.row(config)).collect();
-        if is_topic {
-            self.topics.truncate(Self::TOPICS_MAX - 1);
-            self.topics.push_front((overrides, Rc::clone(&rows)));
-        }
+        self.topics.truncate(Self::TOPICS_MAX - 1);
+        self.topics.push_front((inputs, Rc::clone(&rows)));
         Ok(rows)
     }
 
@@ -226,11 +239,7 @@ fn describe(
     let node = &context.node;
     let dynamic = node.image().dynamic_broker_configs(node.node_id);
     match kind {
-        ConfigResourceKind::Topic => Ok(topic_description::describe(node, overrides, || {
-            let image = node.image();
-            let partitions = image.topic(name).into_iter().flat_map(|topic| &topic.partitions);
-            partitions.map(|partition| partition.replication_factor()).min().unwrap_or(1)
-        })),
+        ConfigResourceKind::Topic => unreachable!("topics are described with their layers"),
         ConfigResourceKind::Broker if name.is_empty() => Ok(describe_default_broker(&dynamic)),
         ConfigResourceKind::Broker => {
             check_broker(context, name, " or empty string,")?;

@@ -13,14 +13,15 @@ use node::context::RequestContext;
 use node::table_topics;
 use protocol::messages::alter_configs::AlterConfigsRequest;
 use protocol::messages::incremental_alter_configs::IncrementalAlterConfigsRequest;
-use protocol::{ApiKey, Decoder, Message as _, Str};
+use protocol::{ApiKey, Decoder, Message as _, Str, tags};
 use security::acl::{Operation, ResourceType};
 
 const SET: i8 = 0;
+const DELETE: i8 = 1;
 /// These requests have no timeout.
 const NO_TIMEOUT: i32 = 0;
 
-/// Lists the topics that have no table after a request.
+/// Lists the topics whose tables a request turns off. A table outlasts the removal of its settings, unless that includes the inherited layer.
 pub(super) trait DisablesTables {
     fn topics(&self) -> BTreeSet<&str>;
 }
@@ -30,7 +31,11 @@ impl DisablesTables for IncrementalAlterConfigsRequest {
         let topics = self.resources.iter().filter(|resource| {
             let mut modes = resource.configs.iter().filter(|it| *it.name == *OTTLA_TABLE_MODE);
             resource.resource_type == ConfigResourceKind::Topic.id()
-                && modes.any(|it| it.config_operation != SET || !enables(it.value.as_ref()))
+                && modes.any(|it| match it.config_operation {
+                    SET => is_off(it.value.as_ref()),
+                    DELETE => it.unknown_tags.has(tags::INHERITED_LAYER),
+                    _ => false,
+                })
         });
         topics.filter(|_| !self.validate_only).map(|resource| &*resource.resource_name).collect()
     }
@@ -41,14 +46,14 @@ impl DisablesTables for AlterConfigsRequest {
         let topics = self.resources.iter().filter(|resource| {
             let mut modes = resource.configs.iter().filter(|it| *it.name == *OTTLA_TABLE_MODE);
             resource.resource_type == ConfigResourceKind::Topic.id()
-                && !modes.any(|it| enables(it.value.as_ref()))
+                && modes.any(|it| is_off(it.value.as_ref()))
         });
         topics.filter(|_| !self.validate_only).map(|resource| &*resource.resource_name).collect()
     }
 }
 
-fn enables(mode: Option<&Str>) -> bool {
-    mode.is_some_and(|mode| is_on(mode))
+fn is_off(mode: Option<&Str>) -> bool {
+    mode.is_some_and(|mode| !is_on(mode))
 }
 
 pub(super) async fn wait(context: &RequestContext, request: &impl DisablesTables) {

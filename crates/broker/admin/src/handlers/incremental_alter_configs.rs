@@ -17,7 +17,7 @@ use protocol::messages::incremental_alter_configs::{
     AlterConfigsResource, AlterConfigsResourceResponse, IncrementalAlterConfigsRequest,
     IncrementalAlterConfigsResponse,
 };
-use protocol::{Decoder, UnknownTags};
+use protocol::{Decoder, UnknownTags, tags};
 
 use super::changed_configs::{Key, apply_changes, check_direct_cordons, check_names, target};
 use super::{broker_loggers, config_permissions, disabling_tables, enabling_tiering};
@@ -94,14 +94,18 @@ fn changes(resource: &AlterConfigsResource) -> Result<Vec<ConfigChange>, ApiErro
     let mut changes = Vec::with_capacity(resource.configs.len());
     let refuse = |message: String| Err(ApiError::new(ErrorCode::InvalidRequest, message));
     for config in &resource.configs {
+        let is_of_layer = resource.resource_type == ConfigResourceKind::Topic.id()
+            && config.unknown_tags.has(tags::INHERITED_LAYER);
         let operation = match config.config_operation {
+            0 if is_of_layer => ConfigOperation::Inherit,
+            1 if is_of_layer => ConfigOperation::Reset,
             0 => ConfigOperation::Set,
             1 => ConfigOperation::Delete,
             2 => ConfigOperation::Append,
             3 => ConfigOperation::Subtract,
             other => return refuse(format!("Unknown alter operation {other}")),
         };
-        if config.value.is_none() && operation != ConfigOperation::Delete {
+        if config.value.is_none() && !matches!(operation, ConfigOperation::Delete | ConfigOperation::Reset) {
             return refuse(format!("Null value not supported for : {}", config.name));
         }
         let value = config.value.as_ref().map(ToString::to_string);

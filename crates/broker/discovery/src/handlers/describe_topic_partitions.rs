@@ -11,7 +11,7 @@ use metadata::{MetadataImage, PartitionImage, TopicImage};
 use model::{BrokerId, ErrorCode, clamp};
 use node::context::RequestContext;
 use node::responses::{endpoints, operations};
-use node::topics::{is_internal, validate_topic_name};
+use node::topics::{is_internal, is_listed_as_internal, validate_topic_name};
 use protocol::Str;
 use protocol::messages::describe_topic_partitions::{
     DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse,
@@ -112,7 +112,7 @@ impl Page<'_> {
         DescribeTopicPartitionsResponseTopic {
             name: Some(name.clone()),
             topic_id: topic.id,
-            is_internal: is_internal(name),
+            is_internal: is_listed_as_internal(&self.context.node.config, name),
             partitions,
             topic_authorized_operations: operations::topic(self.context, true, name),
             ..Default::default()

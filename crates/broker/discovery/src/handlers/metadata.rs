@@ -19,7 +19,9 @@ use model::{BrokerId, ErrorCode, Uuid};
 use network::connection::Reply;
 use node::context::RequestContext;
 use node::responses::{endpoints, operations};
-use node::topics::{REMOTE_LOG_METADATA, TRANSACTION_STATE, is_internal, validate_topic_name};
+use node::topics::{
+    REMOTE_LOG_METADATA, TRANSACTION_STATE, is_internal, is_listed_as_internal, validate_topic_name,
+};
 use protocol::messages::metadata::{
     MetadataRequest, MetadataRequestTopic, MetadataResponse, MetadataResponseBroker,
     MetadataResponsePartition, MetadataResponseTopic,
@@ -243,7 +245,7 @@ impl View<'_> {
         MetadataResponseTopic {
             name: Some(Str::from(&*topic.name)),
             topic_id: topic.id,
-            is_internal: is_internal(&topic.name),
+            is_internal: is_listed_as_internal(&self.context.node.config, &topic.name),
             partitions: (0..)
                 .zip(&topic.partitions)
                 .map(|(index, image)| self.partition(index, image))

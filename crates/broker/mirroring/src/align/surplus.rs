@@ -186,6 +186,7 @@ fn unmirrored_topic(image: &MetadataImage, original: &str) -> NewTopic {
         configs: settings.map(|(key, value)| (key.to_owned(), Some(value.to_owned()))).into(),
         ..NewTopic::with_defaults(format!("{name}{UNMIRRORED_SUFFIX}").into())
     }
+    .with_derived_configs()
 }
 
 #[test]

@@ -7,7 +7,7 @@ use node::topics::validate_topic_name;
 
 use super::{Draft, refusal};
 use crate::ownership::follows;
-use crate::update::{LeadChange, NewTopic, TopicRef};
+use crate::update::{LeadChange, NewTopic, TO_INHERITED, TopicRef};
 
 /// Returns the broker that syncs the metadata of the mirror with this id.
 pub(crate) fn lead_of(image: &MetadataImage, mirror_id: u64) -> Option<BrokerId> {
@@ -64,7 +64,7 @@ impl Draft<'_> {
             LeadChange::Settings(topics) => {
                 for (wanted, changes) in topics {
                     if self.find(wanted).is_some_and(|(_, state)| follows(state)) {
-                        let changes = changes.iter().map(config_change).collect();
+                        let changes = changes.iter().map(topic_config_change).collect();
                         self.edits.configs.push((ConfigResource::topic(&*wanted.name), changes));
                     }
                 }
@@ -114,6 +114,7 @@ impl Draft<'_> {
             partitions: new.partitions,
             replication_factor: new.replication_factor,
             configs: new.settings.iter().map(|(key, value)| (key.clone(), Some(value.clone()))).collect(),
+            derived: new.derived.clone(),
             ..controller::NewTopic::with_defaults(new.name.as_str().into())
         };
         let state = MirrorTopic {
@@ -130,7 +131,14 @@ impl Draft<'_> {
     }
 }
 
+fn topic_config_change(change: &(String, Option<String>)) -> ConfigChange {
+    match change.0.strip_prefix(TO_INHERITED) {
+        Some(key) => ConfigChange { name: key.to_owned(), operation: ConfigOperation::Inherit, value: None },
+        None => config_change(change),
+    }
+}
+
 pub(super) fn config_change((name, value): &(String, Option<String>)) -> ConfigChange {
-    let operation = if value.is_some() { ConfigOperation::Set } else { ConfigOperation::Delete };
+    let operation = if value.is_some() { ConfigOperation::Set } else { ConfigOperation::Reset };
     ConfigChange { name: name.clone(), operation, value: value.clone() }
 }

@@ -7,6 +7,7 @@ use model::{ApiError, ErrorCode, clamp};
 use protocol::messages::create_topics::{
     CreatableTopic, CreatableTopicConfig, CreateTopicsRequest, CreateTopicsResponse,
 };
+use protocol::tags;
 
 use super::{ATTEMPT_TIMEOUT, ControllerChannel, Requester};
 
@@ -45,6 +46,10 @@ impl ControllerChannel {
             if let Some(error) = result.as_ref().err().filter(|error| REFUSALS.contains(&error.code)) {
                 let (topic, principal) = (&*topic.name, requester.principal.to_string());
                 tracing::warn!(topic, principal, %error, "failed to auto-create a topic");
+                if error.code == ErrorCode::PolicyViolation {
+                    let reason = error.message.as_deref().unwrap_or_default();
+                    self.refused_topics.note(topic, &requester.principal, reason);
+                }
             }
         }
         results
@@ -60,10 +65,16 @@ fn request(topics: &[NewTopic]) -> CreateTopicsRequest {
 }
 
 fn creatable(topic: &NewTopic) -> CreatableTopic {
-    let config = |(name, value): &(String, Option<String>)| CreatableTopicConfig {
-        name: name.as_str().into(),
-        value: value.as_deref().map(Into::into),
-        ..CreatableTopicConfig::default()
+    let config = |(name, value): &(String, Option<String>)| {
+        let mut config = CreatableTopicConfig {
+            name: name.as_str().into(),
+            value: value.as_deref().map(Into::into),
+            ..CreatableTopicConfig::default()
+        };
+        if topic.derived.contains(name) {
+            config.unknown_tags.mark(tags::INHERITED_LAYER);
+        }
+        config
     };
     CreatableTopic {
         name: (&*topic.name).into(),

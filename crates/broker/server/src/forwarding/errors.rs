@@ -3,7 +3,8 @@
 use bytes::Bytes;
 use node::context::RequestContext;
 use protocol::header::decode_response;
-use protocol::{ApiKey, Request, messages};
+use protocol::messages::create_topics::CreateTopicsRequest;
+use protocol::{ApiKey, Decoder, Message as _, Request, messages};
 
 /// A larger response is passed on without being decoded.
 const DECODED_BYTES_MAX: usize = 64 << 10;
@@ -44,11 +45,23 @@ forwarded! {
 }
 
 /// `answer` is the response frame without its size.
-pub(super) fn note(context: &RequestContext, answer: &Bytes) {
+pub(super) fn note(context: &RequestContext, input: &Decoder, answer: &Bytes) {
     if let Some(record) =
         context.api_key.kafka().and_then(recorder).filter(|_| answer.len() <= DECODED_BYTES_MAX)
     {
         record(context, answer);
+        if context.api_key == ApiKey::CreateTopics {
+            note_refused_topics(context, input.clone(), answer);
+        }
+    }
+}
+
+fn note_refused_topics(context: &RequestContext, mut input: Decoder, answer: &Bytes) {
+    let version = context.api_version;
+    if CreateTopicsRequest::read(&mut input, version).is_ok_and(|request| !request.validate_only)
+        && let Ok(response) = decode_response::<CreateTopicsRequest>(answer.clone(), version)
+    {
+        context.node.controller_channel.refused_topics.note_response(&context.principal, &response);
     }
 }
 

@@ -97,5 +97,6 @@ impl TopicCreator {
         let replicas = node::topics::at_least_default_factor(config, image, wanted);
         let replication_factor = node::topics::requested_factor(config, replicas);
         NewTopic { replication_factor, configs, ..NewTopic::with_defaults(name.into()) }
+            .with_derived_configs()
     }
 }

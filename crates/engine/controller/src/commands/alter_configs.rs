@@ -1,24 +1,29 @@
 //! Sets, extends and removes configuration of topics, brokers, groups and client metrics.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use metadata::{
-    ConfigResource, ConfigResourceKind, ELIGIBLE_LEADER_REPLICAS_VERSION, METADATA_VERSION, MetadataImage,
-    MetadataRecord, MetadataVersion, MinIsrMode,
+    ConfigImage, ConfigResource, ConfigResourceKind, ELIGIBLE_LEADER_REPLICAS_VERSION, METADATA_VERSION,
+    MetadataImage, MetadataRecord, MetadataVersion, MinIsrMode,
 };
 use model::{ApiError, BrokerId, ErrorCode};
 use protocol::records::metadata::config_record::ConfigRecord;
 
 use crate::config_rules::ConfigRules;
 use crate::partition_change::{change_all, image_with};
+use crate::topic_layers::TopicLayers;
 
-/// The discriminants are Kafka's wire values.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ConfigOperation {
-    Set = 0,
-    Delete = 1,
-    Append = 2,
-    Subtract = 3,
+    Set,
+    /// Removes the value. A topic falls back to its [inherited layer](TopicLayers).
+    Delete,
+    Append,
+    Subtract,
+    /// Like `Set`, but stores the value in a topic's inherited layer. Without a value, it moves the current one there.
+    Inherit,
+    /// Like `Delete`, but also replaces a topic's inherited value with its tenant's default, or removes it.
+    Reset,
 }
 
 /// One change of one setting.
@@ -52,14 +57,15 @@ pub(crate) fn incremental(
     rules: &dyn ConfigRules,
 ) -> Result<Vec<MetadataRecord>, ApiError> {
     let old = nodes.current(resource)?;
-    let mut new = old.clone();
+    let mut new = Draft::new(nodes.image, rules, resource, &old);
     for change in changes {
         let name = change.name.as_str();
         let value = match change.operation {
-            ConfigOperation::Set => change.value.clone(),
-            ConfigOperation::Delete => None,
+            ConfigOperation::Set | ConfigOperation::Inherit => change.value.clone(),
+            ConfigOperation::Delete | ConfigOperation::Reset => None,
             ConfigOperation::Append | ConfigOperation::Subtract => {
-                let set = new.get(name).cloned().or_else(|| rules.default_value(resource, name));
+                let set = new.stored().get(name).map(str::to_owned);
+                let set = set.or_else(|| rules.default_value(resource, name));
                 Some(changed_list(resource, change, &set.unwrap_or_default(), rules)?)
             }
         };
@@ -67,15 +73,12 @@ pub(crate) fn incremental(
         if value.is_some() {
             rules.validate(resource, name, value.as_deref())?;
         }
-        match value {
-            Some(value) => new.insert(name.to_owned(), value),
-            None => new.remove(name),
-        };
+        new.change(name, change.operation, value.as_deref());
     }
-    finish(nodes.image, resource, changes, [&old, &new], rules)
+    finish(nodes.image, resource, changes, [&old, new.stored()], rules)
 }
 
-/// Replaces all settings with the given ones.
+/// Replaces the resource's own settings with the given ones.
 pub(crate) fn replace(
     nodes: &Nodes<'_>,
     resource: &ConfigResource,
@@ -83,14 +86,50 @@ pub(crate) fn replace(
     rules: &dyn ConfigRules,
 ) -> Result<Vec<MetadataRecord>, ApiError> {
     let old = nodes.current(resource)?;
-    let mut new = BTreeMap::new();
+    let mut new = Draft::new(nodes.image, rules, resource, &old);
+    let named: BTreeSet<&str> = changes.iter().map(|change| change.name.as_str()).collect();
+    for (name, _) in old.iter().filter(|(name, _)| !named.contains(name)) {
+        new.change(name, ConfigOperation::Delete, None);
+    }
     for change in changes {
         rules.validate(resource, &change.name, change.value.as_deref())?;
-        if let Some(value) = &change.value {
-            new.insert(change.name.clone(), value.clone());
+        new.change(&change.name, ConfigOperation::Set, change.value.as_deref());
+    }
+    finish(nodes.image, resource, changes, [&old, new.stored()], rules)
+}
+
+/// The settings of a resource while they are being changed.
+enum Draft {
+    Topic(TopicLayers),
+    Other(ConfigImage),
+}
+
+impl Draft {
+    fn new(
+        image: &MetadataImage,
+        rules: &dyn ConfigRules,
+        resource: &ConfigResource,
+        old: &ConfigImage,
+    ) -> Self {
+        match resource.kind {
+            ConfigResourceKind::Topic => Self::Topic(TopicLayers::of(image, rules, &resource.name)),
+            _ => Self::Other(old.clone()),
         }
     }
-    finish(nodes.image, resource, changes, [&old, &new], rules)
+
+    fn change(&mut self, name: &str, operation: ConfigOperation, value: Option<&str>) {
+        match self {
+            Self::Topic(layers) => layers.change(name, operation, value),
+            Self::Other(settings) => settings.set(name, value),
+        }
+    }
+
+    fn stored(&self) -> &ConfigImage {
+        match self {
+            Self::Topic(layers) => layers.stored(),
+            Self::Other(settings) => settings,
+        }
+    }
 }
 
 /// Returns the records that remove all settings of a resource.
@@ -99,11 +138,9 @@ pub(crate) fn remove_all(image: &MetadataImage, resource: &ConfigResource) -> Ve
     set.map(|(name, _)| record(resource, name, None)).collect()
 }
 
-type Settings = BTreeMap<String, String>;
-
 impl Nodes<'_> {
     /// Checks that a resource exists and returns its settings.
-    fn current(&self, resource: &ConfigResource) -> Result<Settings, ApiError> {
+    fn current(&self, resource: &ConfigResource) -> Result<ConfigImage, ApiError> {
         let Self { image, controllers } = self;
         let name = &*resource.name;
         let refuse = |message: &str| Err(ApiError::new(ErrorCode::InvalidRequest, message));
@@ -135,8 +172,7 @@ impl Nodes<'_> {
             }
             _ => {}
         }
-        let set = image.configs(resource).into_iter().flat_map(|configs| configs.iter());
-        Ok(set.map(|(name, value)| (name.to_owned(), value.to_owned())).collect())
+        Ok(image.configs(resource).cloned().unwrap_or_default())
     }
 }
 
@@ -171,23 +207,25 @@ fn finish(
     image: &MetadataImage,
     resource: &ConfigResource,
     changes: &[ConfigChange],
-    [old, new]: [&Settings; 2],
+    [old, new]: [&ConfigImage; 2],
     rules: &dyn ConfigRules,
 ) -> Result<Vec<MetadataRecord>, ApiError> {
     // Another release may have stored a setting that is invalid now, such as a key that Kafka 4.0 removed. It must not block other changes.
     // Broker settings are validated by comparing old and new values, so none is left out.
-    let is_obsolete = |name: &String, value: &String| {
+    let is_obsolete = |name: &str, value: &str| {
         resource.kind != ConfigResourceKind::Broker
             && old.get(name) == Some(value)
             && rules.validate(resource, name, Some(value)).is_err()
     };
-    let current = new.iter().filter(|(name, value)| !is_obsolete(name, value));
-    let list: Vec<(&str, &str)> = current.map(|(name, value)| (name.as_str(), value.as_str())).collect();
+    let is_mark = |name: &str| resource.kind == ConfigResourceKind::Topic && TopicLayers::is_mark(name);
+    let list: Vec<_> =
+        new.iter().filter(|(name, value)| !is_mark(name) && !is_obsolete(name, value)).collect();
     rules.validate_together(image, resource, &list)?;
     check_min_insync_replicas(image, resource, old, new)?;
     check_cordons(image, resource, old, new)?;
-    let removed = old.keys().filter(|name| !new.contains_key(*name)).map(|name| record(resource, name, None));
-    let set = new.iter().filter(|(name, value)| old.get(*name) != Some(value));
+    let removed = old.iter().filter(|(name, _)| new.get(name).is_none());
+    let removed = removed.map(|(name, _)| record(resource, name, None));
+    let set = new.iter().filter(|(name, value)| old.get(name) != Some(*value));
     let mut records: Vec<_> =
         removed.chain(set.map(|(name, value)| record(resource, name, Some(value)))).collect();
     if *resource == ConfigResource::default_broker() {
@@ -197,9 +235,13 @@ fn finish(
 }
 
 /// Returns the new mode, if these cluster-wide settings change it. An operator's 1 must be told from the one that was stored unasked.
-fn min_isr_mode_after(image: &MetadataImage, changes: &[ConfigChange], new: &Settings) -> Option<MinIsrMode> {
+fn min_isr_mode_after(
+    image: &MetadataImage,
+    changes: &[ConfigChange],
+    new: &ConfigImage,
+) -> Option<MinIsrMode> {
     let is_named = changes.iter().any(|change| change.name == MIN_INSYNC_REPLICAS);
-    let is_now_one = new.get(MIN_INSYNC_REPLICAS).is_some_and(|value| is_one(value));
+    let is_now_one = new.get(MIN_INSYNC_REPLICAS).is_some_and(is_one);
     match image.min_isr_mode() {
         MinIsrMode::Explicit => (!is_now_one).then_some(MinIsrMode::Plain),
         MinIsrMode::Plain | MinIsrMode::Automatic => (is_named && is_now_one).then_some(MinIsrMode::Explicit),
@@ -217,8 +259,8 @@ pub(super) const CORDONED_LOG_DIRS: &str = "cordoned.log.dirs";
 fn check_cordons(
     image: &MetadataImage,
     resource: &ConfigResource,
-    old: &Settings,
-    new: &Settings,
+    old: &ConfigImage,
+    new: &ConfigImage,
 ) -> Result<(), ApiError> {
     let is_set = new.get(CORDONED_LOG_DIRS).is_some_and(|value| old.get(CORDONED_LOG_DIRS) != Some(value));
     let is_supported = image.feature_level(METADATA_VERSION) >= MetadataVersion::CORDONED_LOG_DIRS;
@@ -233,8 +275,8 @@ fn check_cordons(
 fn check_min_insync_replicas(
     image: &MetadataImage,
     resource: &ConfigResource,
-    old: &Settings,
-    new: &Settings,
+    old: &ConfigImage,
+    new: &ConfigImage,
 ) -> Result<(), ApiError> {
     let (before, after) = (old.get(MIN_INSYNC_REPLICAS), new.get(MIN_INSYNC_REPLICAS));
     let keeps_eligible = image.feature_level(ELIGIBLE_LEADER_REPLICAS_VERSION) > 0;

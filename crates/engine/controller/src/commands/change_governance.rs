@@ -54,13 +54,7 @@ pub(crate) fn decide(
         Change::AddMembers { role, members } => set_members(image, role, members, true),
         Change::RemoveMembers { role, members } => set_members(image, role, members, false),
         Change::DeleteRole { role } => delete_role(image, role),
-        // An equal tenant is no error, because the request may be a retry.
-        Change::CreateTenant(tenant)
-            if image
-                .tenants()
-                .get(&tenant.name)
-                .is_some_and(|old| old.without_revoked_owners(image.acls()) != *tenant) =>
-        {
+        Change::CreateTenant(tenant) if conflicts_with_existing(image, tenant) => {
             let message = format!("tenant {0} exists; change it with `ottla tenant set {0}`", tenant.name);
             Err(ApiError::new(ErrorCode::DuplicateResource, message))
         }
@@ -71,6 +65,16 @@ pub(crate) fn decide(
         }
         Change::DeleteTenant { name } => store(name, None, existing(image, name)?.owner_acls()),
     }
+}
+
+/// An equal tenant is no conflict, because the request may be a retry, or a script may run again. Nor is one that only lacks owners, whose
+/// ACLs a tool may have pruned: the request restores them.
+fn conflicts_with_existing(image: &MetadataImage, new: &Tenant) -> bool {
+    image.tenants().get(&new.name).is_some_and(|old| {
+        let mut old = old.without_revoked_owners(image.acls());
+        old.owners.extend(new.owners.iter().cloned());
+        old != *new
+    })
 }
 
 fn existing(image: &MetadataImage, name: &str) -> Result<Tenant, ApiError> {

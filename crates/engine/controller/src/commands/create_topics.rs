@@ -1,7 +1,7 @@
 //! Creates topics.
 
 use std::cell::OnceCell;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use balancer::{Placer, ReplicaCounts};
@@ -17,6 +17,7 @@ use crate::decision::Decision;
 use crate::partition_change::default_directory;
 use crate::placement::{automatic_replication_factor, check_not_cordoned, check_replication_factor, placer};
 use crate::tenant_rules::TenantRules;
+use crate::topic_layers::TopicLayers;
 
 /// A topic to create. Its name has already been validated.
 #[derive(Clone, Debug)]
@@ -29,12 +30,27 @@ pub struct NewTopic {
     /// The replicas of each partition. If empty, the controller places them.
     pub assignments: Vec<(i32, Vec<BrokerId>)>,
     pub configs: Vec<(String, Option<String>)>,
+    /// The keys of `configs` that no user has named. They go into the topic's [inherited layer](TopicLayers).
+    pub derived: BTreeSet<String>,
 }
 
 impl NewTopic {
     #[must_use]
     pub fn with_defaults(name: Arc<str>) -> Self {
-        Self { name, partitions: -1, replication_factor: -1, assignments: Vec::new(), configs: Vec::new() }
+        Self {
+            name,
+            partitions: -1,
+            replication_factor: -1,
+            assignments: Vec::new(),
+            configs: Vec::new(),
+            derived: BTreeSet::new(),
+        }
+    }
+
+    /// Returns the topic with all of its settings in the inherited layer.
+    #[must_use]
+    pub fn with_derived_configs(self) -> Self {
+        Self { derived: self.configs.iter().map(|(key, _)| key.clone()).collect(), ..self }
     }
 
     /// Returns the topic with the fewest partitions that its tenant allows. It gets fewer replicas only if no larger number is allowed
@@ -298,20 +314,19 @@ impl TopicBuilder<'_, '_> {
 
     fn configs(&self, topic: &NewTopic) -> Result<ConfigImage, ApiError> {
         let resource = ConfigResource::topic(Arc::clone(&topic.name));
-        let mut overrides: BTreeMap<&str, &str> = self.tenants.defaults(&topic.name).into_iter().collect();
         for (name, value) in &topic.configs {
             let Some(value) = value else {
                 let message = format!("Null value not supported for topic configs: {name}");
                 return Err(ApiError::new(ErrorCode::InvalidConfig, message));
             };
             self.rules.validate(&resource, name, Some(value))?;
-            overrides.insert(name, value);
         }
-        let list: Vec<(&str, &str)> = overrides.iter().map(|(name, value)| (*name, *value)).collect();
+        let layers = TopicLayers::of_new_topic(self.tenants, topic);
+        let list: Vec<_> = layers.stored().iter().filter(|(name, _)| !TopicLayers::is_mark(name)).collect();
         if !list.is_empty() || self.rules.must_be_configured(&topic.name) {
             self.rules.validate_together(self.image, &resource, &list)?;
         }
-        Ok(list.into_iter().collect())
+        Ok(layers.stored().clone())
     }
 }
 

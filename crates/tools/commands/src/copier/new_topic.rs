@@ -1,5 +1,6 @@
 //! Plans a topic like one of the source: with its partitions, replicas and settings, as far as the target accepts them.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use client::admin::topics::{self, NewTopic};
@@ -20,6 +21,9 @@ pub(crate) struct Blueprint {
     pub(crate) pinned: Settings,
     /// All settings that the copy will have.
     pub(crate) effective: Settings,
+    /// The keys that a user has named on the original. The copy inherits its other settings, so that a tool which applies the original's
+    /// file does not remove them.
+    named: BTreeSet<String>,
 }
 
 impl Blueprint {
@@ -69,7 +73,8 @@ impl Blueprint {
         fit_to_replicas(&mut pinned, source_replicas, replicas);
         topic.configs.extend(pinned.clone());
         effective.extend(topic.configs.iter().cloned());
-        Ok(Self { topic, replicas, left_out, pinned, effective })
+        let named = settings.own.keys().filter(|key| settings.is_named(key)).cloned().collect();
+        Ok(Self { topic, replicas, left_out, pinned, effective, named })
     }
 
     /// Gives the copy another value than the original has.
@@ -77,6 +82,7 @@ impl Blueprint {
         self.topic.configs.retain(|(name, _)| name != key);
         self.topic.configs.push((key.to_owned(), value.to_owned()));
         self.pinned.remove(key);
+        self.named.remove(key);
         self.effective.insert(key.to_owned(), value.to_owned());
     }
 
@@ -87,9 +93,7 @@ impl Blueprint {
 
     /// Creates the topic, and pins its id.
     pub(crate) async fn create(&self, target: &Cluster) -> Result<Arc<Topic>, ClientError> {
-        for (_, created) in topics::create(target, std::slice::from_ref(&self.topic), false).await? {
-            created?;
-        }
+        topics::create_inheriting(target, &self.topic, |key| !self.named.contains(key)).await?;
         let created = target.await_topic(&self.topic.name).await?;
         target.pin_topic(&self.topic.name, created.id);
         Ok(created)

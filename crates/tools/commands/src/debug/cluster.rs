@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use client::admin::configs::{self, Details, Resource, ResourceKind};
+use client::admin::configs::{self, Resource, ResourceKind};
 use client::admin::{groups, log_dirs, quorum};
 use client::{ClientError, Cluster, Metadata};
 use health::Snapshot;
@@ -17,8 +17,6 @@ use crate::words::iso;
 
 /// The source of a value that nobody has set.
 const DEFAULT_SOURCE: i8 = ::config::ConfigSource::Default as i8;
-/// The source of a topic's own setting.
-const TOPIC_SOURCE: i8 = 1;
 const HIDDEN: &str = "[hidden]";
 
 pub(super) async fn collect(cluster: &Arc<Cluster>, metadata: Result<&Metadata, &ClientError>) -> Vec<Entry> {
@@ -121,12 +119,12 @@ async fn settings(cluster: &Cluster, metadata: &Metadata) -> Vec<Entry> {
     let topics = metadata.topics.iter().map(|topic| Resource::new(ResourceKind::Topic, &topic.name));
     let resources: Vec<Resource> = brokers.chain(topics).collect();
     let (mut entries, mut of_topics) = (Vec::new(), Map::new());
-    for (resource, described) in configs::describe_with(cluster, &resources, Details::default()).await {
+    for (resource, described) in configs::describe(cluster, &resources, false).await {
         if resource.kind == ResourceKind::Broker {
-            let set = described.map(|all| values(&all, |source| source != DEFAULT_SOURCE));
+            let set = described.map(|all| values(&all, |entry| entry.config_source != DEFAULT_SOURCE));
             entries.push(Entry::json(format!("nodes/{}/config.json", resource.name), set));
         } else {
-            let own = described.map(|all| values(&all, |source| source == TOPIC_SOURCE));
+            let own = described.map(|all| values(&all, configs::is_of_topic));
             of_topics
                 .insert(resource.name, own.unwrap_or_else(|error| json!({ "error": error.to_string() })));
         }
@@ -136,8 +134,11 @@ async fn settings(cluster: &Cluster, metadata: &Metadata) -> Vec<Entry> {
 }
 
 /// Brokers withhold sensitive values, but Apache Kafka shows credentials in URLs.
-fn values(entries: &[DescribeConfigsResourceResult], has_source: fn(i8) -> bool) -> Value {
-    let pairs = entries.iter().filter(|entry| has_source(entry.config_source)).map(|entry| {
+fn values(
+    entries: &[DescribeConfigsResourceResult],
+    is_wanted: fn(&DescribeConfigsResourceResult) -> bool,
+) -> Value {
+    let pairs = entries.iter().filter(|entry| is_wanted(entry)).map(|entry| {
         let value = if entry.is_sensitive { Some(HIDDEN) } else { entry.value.as_deref() };
         (entry.name.to_string(), Value::from(value.map(config::redact_urls)))
     });

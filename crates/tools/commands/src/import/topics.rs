@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use client::admin::topics::{self, NewTopic};
-use client::copy::{Settings, TopicSettings, fit_to_replicas, is_retention};
+use client::copy::{Settings, TopicSettings, fit_to_replicas, holds_cluster_state, is_retention};
 use client::{ClientError, Cluster, Topic, Topics};
 use model::{ErrorCode, Uuid, clamp};
 use plans::{Operation, Permission};
@@ -46,7 +46,7 @@ pub(super) struct PreparedTopic {
 pub(super) async fn choose(import: &Import<'_>) -> Result<Vec<Topic>, Failure> {
     let there = import.from.metadata(Topics::All).await?;
     let is_wanted = |topic: &Topic| {
-        !topic.is_internal && *topic.name != *REMOTE_LOG_METADATA && import.matches(&topic.name)
+        !holds_cluster_state(topic) && *topic.name != *REMOTE_LOG_METADATA && import.matches(&topic.name)
     };
     let chosen: Vec<Topic> = there.topics.into_iter().filter(is_wanted).collect();
     if chosen.is_empty() && !import.args.topics.is_empty() {

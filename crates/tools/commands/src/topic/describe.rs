@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 
 use clap::Args;
-use client::admin::configs::{self, Details, Resource, ResourceKind};
+use client::admin::configs::{self, Resource, ResourceKind};
 use client::admin::offsets::OffsetSpec;
 use client::{Partition, Topic};
 use protocol::messages::describe_configs::DescribeConfigsResourceResult;
@@ -13,9 +13,6 @@ use super::usage::Usage;
 use crate::common::{Common, Session};
 use crate::ui::{Column, Failure, Outcome, Output, col, escape, table, wide};
 use crate::words::{count, size};
-
-/// `config_source` of a setting made on the topic itself.
-const SOURCE_TOPIC: i8 = 1;
 
 #[derive(Args, Debug)]
 pub(crate) struct DescribeArgs {
@@ -63,7 +60,7 @@ pub(super) async fn run(session: &Session, args: &DescribeArgs) -> Result<Outcom
 async fn describe(session: &Session, topics: &[Topic]) -> Outcome {
     let resources: Vec<Resource> =
         topics.iter().map(|topic| Resource::new(ResourceKind::Topic, &topic.name)).collect();
-    let described = configs::describe_with(&session.cluster, &resources, Details::default()).await;
+    let described = configs::describe(&session.cluster, &resources, false).await;
     let mut settings: HashMap<String, Settings> = described
         .into_iter()
         .filter_map(|(resource, configs)| Some((resource.name, Settings::new(&configs.ok()?))))
@@ -93,7 +90,7 @@ async fn describe(session: &Session, topics: &[Topic]) -> Outcome {
 impl Settings {
     fn new(configs: &[DescribeConfigsResourceResult]) -> Self {
         let value = |key: &str| configs.iter().find(|config| config.name == key)?.value.as_deref();
-        let own = configs.iter().filter(|config| config.config_source == SOURCE_TOPIC);
+        let own = configs.iter().filter(|config| configs::is_of_topic(config));
         Self {
             own: own.map(|config| (config.name.to_string(), json!(config.value.as_deref()))).collect(),
             is_compacted: value("cleanup.policy").is_some_and(|policy| policy.contains("compact")),

@@ -83,7 +83,7 @@ fn to_json(config: &DescribeConfigsResourceResult) -> Value {
     json!({
         "name": &*config.name,
         "value": config.value.as_deref(),
-        "source": source(config.config_source),
+        "source": if configs::is_inherited(config) { "inherited by this topic" } else { source(config.config_source) },
         "is_default": is_default(config),
         "is_read_only": config.read_only,
         "is_secret": config.is_sensitive,

@@ -83,7 +83,8 @@ pub(super) async fn transitions(
         topic.partitions.retain(|it| only.is_none_or(|id| it.replicas.iter().any(|replica| replica.0 == id)));
     }
     let resources: Vec<_> = topics.iter().map(|it| Resource::new(ResourceKind::Topic, &it.name)).collect();
-    let described = configs::describe_keys(cluster, &resources, &KEYS, Details::default()).await;
+    let details = Details { synonyms: true, documentation: false };
+    let described = configs::describe_keys(cluster, &resources, &KEYS, details).await;
     let mut is_incomplete = Permission::DESCRIBE_ALL_TOPICS.refusal(cluster).await.is_some();
     let mut transitions = Vec::new();
     for (topic, (_, before)) in topics.into_iter().zip(described) {
@@ -92,7 +93,7 @@ pub(super) async fn transitions(
             continue;
         };
         let mut after = defaults.clone();
-        after.retain(|key, _| before.own(key).is_none());
+        after.retain(|key, _| before.follows_brokers(key));
         transitions.push(Transition { topic, change: Change { before, after } });
     }
     if is_incomplete && may_delete {

@@ -14,7 +14,7 @@ use super::super::owner_scope::OwnerScope;
 use super::super::reassign_partitions::{self, Reassignment};
 use super::super::{change_governance, create_acls, delete_acls};
 use super::*;
-use crate::{TenantOwner, TenantRules};
+use crate::{TenantOwner, TenantRules, TopicLayers};
 
 fn pairs(texts: &[&str]) -> BTreeMap<String, String> {
     texts
@@ -200,6 +200,34 @@ fn settings_are_checked_by_their_result_and_only_if_they_change() {
         refusal(world.configure(alter_configs::replace, &resource, &[("segment.ms", Set, "99")]))
             .contains("retention.ms")
     );
+}
+
+#[test]
+fn a_replacement_keeps_the_default_with_which_a_topic_was_created() {
+    let mut world = World::governed(&[payments(&["retention.ms=1..30", "default.retention.ms=20"])]);
+    world.create(with_settings("pay.a", &["segment.ms=1"])).unwrap();
+    world.create(with_settings("pay.b", &["retention.ms=30"])).unwrap();
+    world.govern(&set_rules("payments", &["default.retention.ms=10"])).unwrap();
+    for name in ["pay.a", "pay.b"] {
+        world.configure(alter_configs::replace, &ConfigResource::topic(name), &[]).unwrap();
+        let layers = TopicLayers::of(&world.image, &TestRules, name);
+        let values = ["retention.ms", "segment.ms"].map(|key| layers.stored().get(key));
+        assert_eq!((values, layers.is_inherited("retention.ms")), ([Some("20"), None], true), "{name}");
+    }
+}
+
+#[test]
+fn creating_a_tenant_again_restores_its_pruned_owners() {
+    let mut world = World::governed(&[payments(&[]), payments(&[])]);
+    let removal = TenantChange {
+        name: "payments".into(),
+        removed_owners: ["Role:pay".to_owned()].into(),
+        ..TenantChange::default()
+    };
+    world.govern(&Change::SetTenant(removal)).unwrap();
+    assert_eq!(world.image.acls().iter().count(), 0);
+    world.govern(&payments(&[])).unwrap();
+    assert_eq!(world.image.acls().iter().count(), 4);
 }
 
 #[test]
