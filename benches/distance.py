@@ -1,10 +1,8 @@
 """Measures replication between three brokers that are some milliseconds apart, with a client next to all of them. Needs root. See benches/README.md."""
 
 import argparse
-import json
 import os
 import statistics
-import subprocess
 import sys
 import tempfile
 from collections import defaultdict
@@ -17,7 +15,7 @@ from pathlib import Path
 from tests.faults.namespaces import RoutedCluster
 from tests.support.nodes import kafka_home, run_and_exit
 
-Report = dict[str, float]
+from .load_generator import LoadGenerator, Report
 
 
 @dataclass(frozen=True)
@@ -50,7 +48,7 @@ WARM_UPS_MAX = 6
 
 
 class System(RoutedCluster):
-    def __init__(self, name: str, generator: Path, kafka: Path | None) -> None:
+    def __init__(self, name: str, generator: LoadGenerator, kafka: Path | None) -> None:
         super().__init__(3, 0, TUNED if name == "kafka-tuned" else {})
         self.name, self.generator, self.kafka = name, generator, kafka
         if name == "baseline":
@@ -58,8 +56,7 @@ class System(RoutedCluster):
 
     def run(self, options: str) -> Report:
         self.enter_client_network()
-        pids = ",".join(str(process.pid) for process in self.processes.values())
-        report: Report = json.loads(subprocess.check_output([self.generator, "-j", "-b", self.bootstrap, "-R", "3", "-x", pids, *options.split()]))
+        report = self.generator.run(self, options)
         # The next pass must not pay for this one's write-back.
         os.sync()
         return report
@@ -101,8 +98,7 @@ def main(options: argparse.Namespace) -> None:
     # Before this process leaves the machine's network.
     homes = {name: kafka_home() for name in options.systems if name.startswith("kafka")}
     with ExitStack() as stack:
-        generator = Path(stack.enter_context(tempfile.TemporaryDirectory())) / "generator"
-        subprocess.run(["cc", "-O2", "-o", generator, Path(__file__).with_name("generator") / "main.c", "-lm"], check=True)
+        generator = LoadGenerator(Path(stack.enter_context(tempfile.TemporaryDirectory())))
         systems = [stack.enter_context(System(name, generator, homes.get(name))) for name in options.systems]
         for system in systems:
             if system.kafka:

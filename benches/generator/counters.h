@@ -20,7 +20,7 @@ static FILE *open_file(const char *format, ...) {
 static Sample sample(void) {
     Sample s = {.time = now(),
                 .requests = done_requests,
-                .batches = done_batches,
+                .batches = reads_backlog ? consumed_records / records : done_batches,
                 .fetches = fetches,
                 .client_cpu = clock_ns(CLOCK_PROCESS_CPUTIME_ID)};
     char line[256];

@@ -22,6 +22,8 @@ static DiskCounters disk_before, disk_after;
 static int has_disk_counters;
 /* Requests that were due but not yet sent when the time ran out. */
 static int64_t unsent;
+/* The number of records after which the consumers stop. */
+static int64_t backlog_records = INT64_MAX;
 
 /* Runs the warm-up and the measured interval, and waits for the outstanding responses. */
 static void run_load(int64_t began) {
@@ -53,7 +55,7 @@ static void run_load(int64_t began) {
             recent_batches = 0;
             last_line = time;
         }
-        if (!is_stopping && (time >= deadline || done_requests >= requests_max ||
+        if (!is_stopping && (time >= deadline || done_requests >= requests_max || consumed_records >= backlog_records ||
                              done_batches * (double)batch.n >= mib_max * 1048576)) {
             if (measured_from == INT64_MAX) {
                 die("the limit of -N or -M was reached during the warm-up");
@@ -152,7 +154,12 @@ int main(int argc, char **argv) {
 
     poller = epoll_create1(0);
     connections = zeroed((producers + consumers * groups) * broker_count, sizeof(Connection));
-    add_producers(control);
+    if (reads_backlog) {
+        backlog_records = ends_before * groups;
+        memset(ends, 0, 8 * partitions);
+    } else {
+        add_producers(control);
+    }
     add_consumers(ends);
     for (int i = 0; i < idle_connections; i++) {
         begin(&request, API_VERSIONS, 0, 0);

@@ -9,7 +9,7 @@ static const char USAGE[] =
     "            -i 0|1 idempotent (1 with acks=-1)  -r REQUESTS_PER_SECOND (0: closed loop)\n"
     "            -P random arrivals and partitions\n"
     " consumers: -C N (0) that share the partitions  -G N such groups (1)  -m FETCH_MIN_BYTES (1)\n"
-    "            -S no fetch sessions\n"
+    "            -S no fetch sessions  -E produce nothing, and read an existing topic from its start to its end\n"
     " others:    -I N idle connections\n"
     " duration:  -w WARM_UP_SECONDS (2)  -d SECONDS (10)  -N REQUESTS (stop after)  -M MIB (8192; stop after)\n"
     "            -y time a final sync\n"
@@ -20,13 +20,13 @@ static char *bootstrap, *topic, *configs[16], *disk_dirs[16];
 static int partitions = 1, replicas = 1, active, producers = 1, window = 5, acks = -1, batch_bytes = 16384,
            record_bytes = 1024;
 static int per_request = 1, idempotent = -1, is_random, consumers, groups = 1, min_bytes = 1, sessionless,
-           idle_connections;
+           reads_backlog, idle_connections;
 static int verbose, json, final_sync, config_count, disk_count, pids[16], pid_count;
 static double rate, warm_up = 2, seconds = 10, mib_max = 8192;
 static int64_t requests_max = INT64_MAX;
 
 static void parse_options(int argc, char **argv) {
-    for (int option; (option = getopt(argc, argv, "b:t:p:R:o:A:c:f:a:B:s:k:i:r:PC:G:m:SI:w:d:N:M:yx:D:vjh")) != -1;) {
+    for (int option; (option = getopt(argc, argv, "b:t:p:R:o:A:c:f:a:B:s:k:i:r:PC:G:m:SEI:w:d:N:M:yx:D:vjh")) != -1;) {
         switch (option) {
         case 'b':
             bootstrap = optarg;
@@ -88,6 +88,9 @@ static void parse_options(int argc, char **argv) {
             break;
         case 'S':
             sessionless = 1;
+            break;
+        case 'E':
+            reads_backlog = 1;
             break;
         case 'I':
             idle_connections = atoi(optarg);

@@ -1,10 +1,9 @@
-/* A model of a cloud volume: one file in memory, served through FUSE, whose writes complete late and in parallel.
+/* A model of a cloud volume: one file in memory, served through FUSE, whose requests complete late and in parallel.
  * mount.sh puts a loop device and a file system on it.
  *
- *     volume FILE GIB LATENCY_MICROSECONDS MB_PER_S WRITES_PER_S      as root; ends when FILE is unmounted
+ *     volume FILE GIB LATENCY_MICROSECONDS MB_PER_S REQUESTS_PER_S      as root; ends when FILE is unmounted
  *
- * A write completes after the latency, or later if the limits of bandwidth or requests are used up.
- * Reads are not delayed. */
+ * A read or write completes after the latency, or later if the limits of bandwidth or requests are used up. */
 #define _GNU_SOURCE
 #include <errno.h>
 #include <fcntl.h>
@@ -24,11 +23,12 @@
 
 enum { WRITE_MAX = 1 << 20, QUEUE = 1 << 16, PARALLEL_DIRECT_WRITES = 1 << 6 };
 
-/* The writes in flight: a ring in order of completion, whose 16-bit indexes wrap around by themselves. */
+/* The requests in flight: a ring in order of completion, whose 16-bit indexes wrap around by themselves. */
 static struct {
     double due;
     uint64_t unique;
     uint32_t size;
+    const char *read; /* Null for a write. */
 } queue[QUEUE];
 
 static char request[WRITE_MAX + 8192];
@@ -54,7 +54,7 @@ static void reply(uint64_t unique, int error, const void *body, size_t size) {
 
 int main(int count, char **arguments) {
     if (count != 6) {
-        fputs("volume FILE GIB LATENCY_MICROSECONDS MB_PER_S WRITES_PER_S\n", stderr);
+        fputs("volume FILE GIB LATENCY_MICROSECONDS MB_PER_S REQUESTS_PER_S\n", stderr);
         return 2;
     }
     uint64_t size = (uint64_t)(atof(arguments[2]) * 1024) << 20;
@@ -75,12 +75,16 @@ int main(int count, char **arguments) {
     fflush(stdout);
 
     uint16_t first = 0, end = 0;
-    /* The times at which the limits of bandwidth and requests will have admitted all earlier writes. */
+    /* The times at which the limits of bandwidth and requests will have admitted all earlier requests. */
     double bytes_done = 0, requests_done = 0;
     for (;;) {
         for (; first != end && queue[first].due <= now(); first++) {
-            reply(queue[first].unique, 0, &(struct fuse_write_out){queue[first].size, 0},
-                  sizeof(struct fuse_write_out));
+            struct fuse_write_out written = {queue[first].size, 0};
+            if (queue[first].read) {
+                reply(queue[first].unique, 0, queue[first].read, queue[first].size);
+            } else {
+                reply(queue[first].unique, 0, &written, sizeof written);
+            }
         }
         if (read(device, request, sizeof request) < 0) {
             if (errno == ENODEV) {
@@ -117,11 +121,13 @@ int main(int count, char **arguments) {
                   sizeof(struct fuse_open_out));
             break;
         case FUSE_READ:
-            reply(header->unique, 0, data + range->offset, range->offset + range->size <= size ? range->size : 0);
-            break;
         case FUSE_WRITE: {
             double arrived = now();
-            memcpy(data + range->offset, range + 1, range->size);
+            range->size = range->offset + range->size <= size ? range->size : 0;
+            queue[end].read = header->opcode == FUSE_READ ? data + range->offset : NULL;
+            if (!queue[end].read) {
+                memcpy(data + range->offset, range + 1, range->size);
+            }
             /* Unused capacity of the last 50 ms allows a short burst. */
             bytes_done = later(bytes_done, arrived - 0.05) + range->size / bandwidth;
             /* Like AWS, count a request for every 256 KiB. */

@@ -13,13 +13,14 @@ import subprocess
 import sys
 import threading
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from confluent_kafka import KafkaError, Message, Producer
 
-from ..support.nodes import ROOT, Cluster, read_all, run_and_exit, until
+from ..support.nodes import Cluster, read_all, run_and_exit, until
+from ..support.volume import mounted_volume
 from .disk import enter_private_mount_namespace
 
 MB_PER_S = 10
@@ -41,16 +42,6 @@ class SlowCluster(Cluster):
 
     def log_dir(self, node: int) -> Path:
         return self.volumes[node] / "log"
-
-
-@contextlib.contextmanager
-def slow_volume(program: Path) -> Iterator[Path]:
-    command = [ROOT / "benches/volume/mount.sh", program, "2", "1000", str(MB_PER_S), "3000"]
-    with subprocess.Popen([str(word) for word in command], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as script:
-        assert script.stdout
-        mount_point = script.stdout.readline().strip()
-        assert mount_point, "failed to mount a volume"
-        yield Path(mount_point)
 
 
 def write_bulk(cluster: Cluster, has_more: Callable[[int], bool]) -> Acknowledged:
@@ -165,10 +156,8 @@ def main() -> None:
     enter_private_mount_namespace()
     [scenario] = sys.argv[1:]
     cluster = SlowCluster()
-    program = cluster.dir / "volume"
-    subprocess.run(["cc", "-O2", "-o", program, ROOT / "benches/volume/device.c"], check=True)
     with contextlib.ExitStack() as undo:
-        cluster.volumes = [undo.enter_context(slow_volume(program)) for _ in cluster.nodes]
+        cluster.volumes = [undo.enter_context(mounted_volume(2, 1, MB_PER_S, 3000)) for _ in cluster.nodes]
         check(undo.enter_context(cluster), scenario)
 
 

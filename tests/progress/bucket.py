@@ -9,7 +9,6 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 from .gate import Gate
 
-FIRST_BYTE_S = 0.04
 # For the brokers, which must never ask a credential provider.
 os.environ.update(AWS_ACCESS_KEY_ID="test", AWS_SECRET_ACCESS_KEY="test-secret", AWS_REGION="us-east-1", AWS_EC2_METADATA_DISABLED="true")
 
@@ -23,8 +22,9 @@ class Read:
 class Bucket(ThreadingHTTPServer):
     daemon_threads, request_queue_size = True, 128
 
-    def __init__(self) -> None:
+    def __init__(self, first_byte_s: float = 0.04) -> None:
         super().__init__(("127.0.0.1", 0), Handler)
+        self.first_byte_s = first_byte_s
         self.url = f"s3://bucket/prefix?region=us-east-1&endpoint=http://127.0.0.1:{self.server_port}&allow_http=true"
         self.objects: dict[str, bytes] = {}
         self.uploads: dict[str, dict[int, bytes]] = {}
@@ -59,7 +59,7 @@ class Handler(BaseHTTPRequestHandler):
             status, content = self.read(key, headers)
         else:
             status, content = self.change(key, query, body)
-        time.sleep(FIRST_BYTE_S)
+        time.sleep(self.server.first_byte_s)
         self.send_response_only(status)
         for name, value in (headers | {"Content-Length": str(len(content))}).items():
             self.send_header(name, value)
