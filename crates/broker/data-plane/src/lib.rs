@@ -111,6 +111,7 @@ impl Service for Records {
 
     fn tick(&self, tick: Tick) -> BoxFuture<'_, ()> {
         Box::pin(async move {
+            self.fetchers.follow_load();
             if tick.every(RELEASE_TICKS) {
                 self.release_unused_memory();
                 self.validator.forget_deleted_topics();

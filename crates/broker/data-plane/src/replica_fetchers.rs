@@ -1,10 +1,11 @@
 //! Assigns this broker's follower replicas to fetchers.
 //!
-//! There are `num.replica.fetchers` fetchers for each leader broker, and overflow fetchers for the partitions that exceed
-//! [`PARTITIONS_MAX`]. A partition keeps its fetcher until its leader or that setting changes. Assignments follow the metadata image,
-//! and `audit.rs` compares the two at intervals.
+//! Each leader broker has `num.replica.fetchers` fetchers, or as many as the load needs (`count.rs`), and overflow fetchers for the partitions
+//! that exceed [`PARTITIONS_MAX`]. A partition keeps its fetcher until its leader or that number changes.
+//! Assignments follow the metadata image, and `audit.rs` compares the two at intervals.
 
 mod audit;
+mod count;
 mod endpoint;
 mod keepalive;
 mod link_health;
@@ -19,16 +20,18 @@ use std::time::Duration;
 
 use config::{Config, keys};
 use metadata::MetadataDelta;
-use model::{BrokerEpoch, BrokerId, LeaderEpoch, clamp};
+use model::{BrokerEpoch, BrokerId, LeaderEpoch};
 use node::clock;
 use node::live_configs::LiveConfigs;
 use parking_lot::Mutex;
 use replication::fetcher::{Fetcher, Mailbox, PartitionKey};
 use replication::{Partition, ReplicaManager};
+use storage::fs::serving;
 use supervisor::{Task, spawn_restarting};
 use tokio::sync::watch;
 
 use audit::Audit;
+use count::FetcherCount;
 use endpoint::{FetchSettings, PeerEndpoint};
 use link_health::LinkHealth;
 
@@ -52,8 +55,8 @@ pub(crate) struct ReplicaFetchers {
 struct State {
     /// This broker's epoch. `None` until it is registered; nothing is fetched before that.
     broker_epoch: Option<BrokerEpoch>,
-    /// `num.replica.fetchers`
     fetchers_per_leader: usize,
+    needed: FetcherCount,
     fetchers: HashMap<FetcherId, FetcherHandle>,
     /// The leader and [`FetcherHandle::running`] of each stopped fetcher that may still apply a response.
     stopping: Vec<(BrokerId, watch::Receiver<()>)>,
@@ -67,11 +70,13 @@ struct FetcherHandle {
     /// Number of partitions that are assigned to the fetcher.
     partition_count: Arc<AtomicUsize>,
     health: Arc<LinkHealth>,
+    /// The mailbox's count of received bytes a second ago.
+    received_bytes: u64,
     /// A channel that closes when the fetcher's task ends.
     running: watch::Receiver<()>,
 }
 
-/// The leader broker, and the fetcher's number. Numbers from `num.replica.fetchers` on are overflow fetchers.
+/// The leader broker, and the fetcher's number. Numbers from `State::fetchers_per_leader` on are overflow fetchers.
 pub(crate) type FetcherId = (BrokerId, usize);
 
 impl ReplicaFetchers {
@@ -87,19 +92,42 @@ impl ReplicaFetchers {
         }
     }
 
-    /// Starts replication, or restarts it if the epoch or `num.replica.fetchers` has changed. A decommissioned broker has the epoch −1,
+    /// Starts replication, or restarts it if the epoch or the number of fetchers has changed. A decommissioned broker has the epoch −1,
     /// and fetches nothing.
     pub(crate) fn configure(&self, broker_epoch: BrokerEpoch) {
         let broker_epoch = Some(broker_epoch).filter(|epoch| epoch.0 >= 0);
-        let wanted = (broker_epoch, self.live.thread_count(keys::NUM_REPLICA_FETCHERS));
+        self.restart_if_changed(&mut self.state.lock(), broker_epoch);
+    }
+
+    /// Adapts the number of fetchers to the load. Call this every second.
+    pub(crate) fn follow_load(&self) {
         let mut state = self.state.lock();
+        let mut bytes_by_leader = BTreeMap::<BrokerId, u64>::new();
+        for ((leader, _), fetcher) in &mut state.fetchers {
+            let total = fetcher.mailbox.received_bytes.get();
+            let before = std::mem::replace(&mut fetcher.received_bytes, total);
+            *bytes_by_leader.entry(*leader).or_default() += total - before;
+        }
+        let count_max =
+            (serving::workers() / 2).min(self.settings.fetchers_max / bytes_by_leader.len().max(1));
+        let needed_before = state.needed.get();
+        state.needed.observe(bytes_by_leader.into_values().max().unwrap_or(0), count_max);
+        if state.needed.get() != needed_before {
+            let broker_epoch = state.broker_epoch;
+            self.restart_if_changed(&mut state, broker_epoch);
+        }
+    }
+
+    fn restart_if_changed(&self, state: &mut State, broker_epoch: Option<BrokerEpoch>) {
+        let count = self.live.thread_count_or(keys::NUM_REPLICA_FETCHERS, state.needed.get());
+        let wanted = (broker_epoch, count);
         if (state.broker_epoch, state.fetchers_per_leader) == wanted {
             return;
         }
         (state.broker_epoch, state.fetchers_per_leader) = wanted;
         state.stop_fetchers();
         for topic in self.replicas.topics() {
-            topic.partitions().iter().for_each(|partition| self.follow(&mut state, partition));
+            topic.partitions().iter().for_each(|partition| self.follow(state, partition));
         }
     }
 
@@ -202,23 +230,23 @@ impl ReplicaFetchers {
             let endpoint = endpoint();
             async move { keepalive::run(endpoint, &mailbox, count, &health).await }
         });
-        FetcherHandle { mailbox, partition_count, health, running }
+        FetcherHandle { mailbox, partition_count, health, received_bytes: 0, running }
     }
 }
 
 impl State {
-    /// Returns the partition's current fetcher if that fetches from `leader`, and otherwise one that has room.
+    /// Returns the partition's current fetcher if that fetches from `leader`, and otherwise the one with the fewest partitions.
     fn fetcher_for(&self, key: PartitionKey, leader: BrokerId) -> FetcherId {
         if let Some((id, _)) = self.followed.get(&key).filter(|(id, _)| id.0 == leader) {
             return *id;
         }
-        let hash = usize::try_from(key.0.as_u128() % 31).unwrap_or(0) + clamp::limit(key.1);
-        let is_full = |it: &FetcherHandle| it.partition_count.load(Ordering::Relaxed) >= PARTITIONS_MAX;
-        let mut number = hash % self.fetchers_per_leader;
-        while self.fetchers.get(&(leader, number)).is_some_and(is_full) {
-            number += self.fetchers_per_leader;
-        }
-        (leader, number)
+        let partition_count = |number: &usize| {
+            self.fetchers.get(&(leader, *number)).map_or(0, |it| it.partition_count.load(Ordering::Relaxed))
+        };
+        // A hash of the partition's number would not do: with four brokers, all that one leads would share one of four fetchers.
+        let emptiest_from = |first| (first..first + self.fetchers_per_leader).min_by_key(partition_count);
+        let mut candidates = (0..).step_by(self.fetchers_per_leader).filter_map(emptiest_from);
+        (leader, candidates.find(|number| partition_count(number) < PARTITIONS_MAX).unwrap_or(0))
     }
 
     fn stop_fetchers(&mut self) {

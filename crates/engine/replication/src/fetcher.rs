@@ -468,6 +468,7 @@ impl<E: LeaderEndpoint> Fetcher<E> {
 
     async fn take(&mut self, fetched: Vec<Fetched>) {
         let received = self.append(&fetched).await;
+        self.mailbox.received_bytes.add(received as u64);
         self.restart_together(&fetched).await;
         self.yield_to_disks(&fetched).await;
         for Fetched { key, answer } in fetched {

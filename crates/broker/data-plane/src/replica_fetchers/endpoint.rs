@@ -42,6 +42,8 @@ pub(super) struct FetchSettings {
     partition_max_bytes: i32,
     /// `replica.socket.timeout.ms`
     silence_max: Duration,
+    /// The number of full responses that the memory budget allows.
+    pub(super) fetchers_max: usize,
 }
 
 impl FetchSettings {
@@ -49,8 +51,9 @@ impl FetchSettings {
         let max_wait_ms = config.get_int(keys::REPLICA_FETCH_WAIT_MAX_MS).max(0);
         let timeout_ms = config.get_int(keys::REPLICA_SOCKET_TIMEOUT_MS).max(0);
         let mut max_bytes = config.get_int(keys::REPLICA_FETCH_RESPONSE_MAX_BYTES);
+        let budget_bytes = BufferLimits::of(config).replica_fetch_bytes;
         if !config.is_set(keys::REPLICA_FETCH_RESPONSE_MAX_BYTES) {
-            max_bytes = max_bytes.min(clamp::count_i32(BufferLimits::of(config).replica_fetch_bytes));
+            max_bytes = max_bytes.min(clamp::count_i32(budget_bytes));
         }
         Self {
             listener_name: config.inter_broker_listener_name(),
@@ -59,6 +62,7 @@ impl FetchSettings {
             max_bytes,
             partition_max_bytes: config.get_int(keys::REPLICA_FETCH_MAX_BYTES),
             silence_max: Duration::from_millis(timeout_ms.unsigned_abs().into()),
+            fetchers_max: budget_bytes / clamp::limit(max_bytes).max(1),
         }
     }
 
@@ -501,6 +505,7 @@ mod tests {
             max_bytes: 1,
             partition_max_bytes: 1,
             silence_max: Duration::from_secs(30),
+            fetchers_max: 1,
         };
         let idle = Duration::from_millis(501);
         let timeouts = std::iter::successors(Some(idle), |previous| Some(settings.timeout_after(*previous)));

@@ -32,7 +32,7 @@ config_keys! {
     /// Maximum size of a response to a follower's fetch. Unless it is set, at most an eighth of the memory budget.
     REPLICA_FETCH_RESPONSE_MAX_BYTES = "replica.fetch.response.max.bytes",
         int().default("10485760").at_least(0).medium();
-    /// Number of connections over which a follower fetches from each leader.
+    /// Number of connections over which a follower fetches from each leader. While it is unset, the number follows the load.
     NUM_REPLICA_FETCHERS = "num.replica.fetchers",
         int().default("1").at_least(1).cluster_wide().high();
     /// How often high watermarks are checkpointed.

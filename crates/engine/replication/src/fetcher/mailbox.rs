@@ -20,6 +20,8 @@ pub struct Mailbox {
     pub(super) problems: Mutex<HashMap<PartitionKey, String>>,
     /// Number of fetches that got a response.
     pub answered: Counter,
+    /// Size of the records in those responses.
+    pub received_bytes: Counter,
 }
 
 #[derive(Debug)]

@@ -58,6 +58,12 @@ pub fn set_workers(count: usize) {
     WORKERS.set(count);
 }
 
+/// Returns the number that [`set_workers`] has set.
+#[must_use]
+pub fn workers() -> usize {
+    WORKERS.get()
+}
+
 /// Returns whether this thread serves connections and so must not block.
 #[must_use]
 pub fn is_serving() -> bool {
