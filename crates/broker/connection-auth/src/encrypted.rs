@@ -58,6 +58,8 @@ pub(super) async fn handshake(
         if socket.peek(&mut first).await? > 0 && first != [HANDSHAKE_RECORD] {
             return Ok(Err(socket));
         }
+        // Signing takes up to a millisecond.
+        network::watchdog::hand_over_sockets();
         TlsStream::accept(socket, tls.current()).await.map(Ok)
     });
     match shaken.await {

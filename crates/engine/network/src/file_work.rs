@@ -3,16 +3,25 @@
 
 use std::future::pending;
 use std::panic::resume_unwind;
+use std::sync::LazyLock;
 
-use storage::fs::serving::allow_blocking;
+use storage::fs::serving::{allow_blocking, workers};
 use supervisor::Task;
 use tokio::sync::Semaphore;
 use tokio::task::JoinHandle;
 
-/// Maximum number of concurrent jobs. The pool has more threads, for callers that cannot queue.
-const JOBS_MAX: usize = 64;
+static FREE: LazyLock<Semaphore> = LazyLock::new(|| Semaphore::new(jobs_max(workers())));
 
-static FREE: Semaphore = Semaphore::const_new(JOBS_MAX);
+/// Returns the limit on concurrent jobs. A job mostly waits for its disk, so each core can keep several busy.
+fn jobs_max(workers: usize) -> usize {
+    (4 * workers).max(64)
+}
+
+/// Returns the limit on the blocking pool's threads, most of which are for callers that cannot queue.
+#[must_use]
+pub fn threads_max(workers: usize) -> usize {
+    8 * jobs_max(workers)
+}
 
 /// Runs `work` once a slot is free. A panic propagates to the caller.
 pub async fn run<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> T {

@@ -10,7 +10,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use config::{Config, keys};
-use network::{relay, watchdog};
+use network::{file_work, relay, watchdog};
 use storage::fs::serving;
 use supervisor::{Supervisor, Task};
 use tokio::runtime::{Builder, Runtime};
@@ -66,7 +66,7 @@ fn cores() -> usize {
 fn builder(workers: usize) -> Builder {
     let mut builder = Builder::new_multi_thread();
     let supervisor = Supervisor::current();
-    builder.enable_all().on_thread_start(move || {
+    builder.enable_all().max_blocking_threads(file_work::threads_max(workers)).on_thread_start(move || {
         supervisor.adopt_thread();
         serving::begin(hand_over);
         serving::set_workers(workers);
