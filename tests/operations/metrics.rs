@@ -12,4 +12,5 @@ mod neighbours;
 mod prometheus;
 pub(crate) mod samples;
 mod secured;
+mod sudden_series;
 pub(crate) mod traffic;

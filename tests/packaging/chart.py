@@ -215,7 +215,12 @@ def check_other_chart_versions(secured: Objects) -> None:
 
 
 def check_details(secured: Objects, node_ports: Objects) -> None:
-    assert secured["PrometheusRule/ottla"]["spec"] == yaml.safe_load((CHART / "files/alerts.yml").read_text())
+    alerts = yaml.safe_load((CHART / "files/alerts.yml").read_text())
+    (absent,) = (rule for group in alerts["groups"] for rule in group["rules"] if rule["alert"] == "KafkaClusterAbsent")
+    relabelings = secured["ServiceMonitor/ottla"]["spec"]["endpoints"][0]["relabelings"]
+    labels = ", ".join(f'{each["targetLabel"]}="{each["replacement"]}"' for each in relabelings if "replacement" in each)
+    absent["expr"] += f" or group by (kafka_cluster) (absent(up{{{labels}}}))"
+    assert secured["PrometheusRule/ottla"]["spec"] == alerts
     assert secured["Service/ottla-external-2"]["metadata"]["annotations"] == {"example.com/host": "kafka-2.example.com"}
     ports = [node_ports[f"Service/ottla-external-{each}"]["spec"]["ports"][0]["nodePort"] for each in ("bootstrap", 0, 2)]
     assert ports == [31000, 31001, 31003]

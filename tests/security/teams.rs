@@ -10,6 +10,12 @@ fn groups_roles_and_tenants_hold_on_every_surface_with_a_dedicated_controller() 
 
 #[test]
 #[ignore = "tier 2: needs python"]
+fn applying_files_from_git_disturbs_nothing_that_they_omit() {
+    Tool::teams("from_git").succeeds();
+}
+
+#[test]
+#[ignore = "tier 2: needs python"]
 fn sign_on_works_on_any_broker_and_ends_with_the_account() {
     Tool::teams("sign_on").succeeds();
 }

@@ -15,7 +15,7 @@ from functools import partial
 from pathlib import Path
 
 from ..support.nodes import OTTLA, Cluster, run_and_exit
-from . import defaults
+from . import defaults, inherited
 from .cluster import MixedCluster
 from .features.access import Access
 from .features.base import Feature
@@ -71,6 +71,7 @@ class Scenario:
 def main() -> None:
     previous, current = Path(os.environ["OTTLA_PREVIOUS_BIN"]).resolve(strict=True), Path(OTTLA).resolve(strict=True)
     defaults.upgrade_and_roll_back(previous, current)
+    inherited.upgrade_and_roll_back(previous, current)
     with Cluster() as mirror_source, MixedCluster(previous) as cluster:
         scenario = Scenario(cluster, mirror_source)
         scenario.run_turn("the previous release alone", 0, lambda: None)

@@ -20,7 +20,7 @@ const EXPIRY: &str = "ottla_certificate_expiry_timestamp_seconds";
 #[ignore = "tier 2: needs root, openssl, prometheus"]
 #[expect(clippy::disallowed_methods, reason = "certificates are valid in real time")]
 fn alerts_about_the_machine_fire_and_clear() {
-    let [disk_alert, files_alert, certificate_alert, _] = OF_REAL_PROCESSES;
+    let [disk_alert, files_alert, certificate_alert, ..] = OF_REAL_PROCESSES;
     let dir = tempfile::tempdir().unwrap();
     let disk = SmallDisk::mount(&dir.path().join("data")).unwrap();
     let certificates = Certificates::new();

@@ -9,9 +9,15 @@ use std::time::Duration;
 
 /// The time between two scrapes, and between two evaluations of the rules.
 pub const INTERVAL: Duration = Duration::from_secs(30);
-/// The alerts about real disks, descriptors, certificates and credentials, which `tests/operations/metrics/alerts.rs` proves. The simulation proves all others.
-pub const OF_REAL_PROCESSES: [&str; 4] =
-    ["KafkaDiskFillsUp", "KafkaFilesRunOut", "KafkaCertificateEnds", "KafkaMetricsWithheld"];
+/// The alerts about real disks, descriptors, certificates, service discovery and credentials, which `tests/operations/metrics` proves. The simulation
+/// proves all others.
+pub const OF_REAL_PROCESSES: [&str; 5] = [
+    "KafkaDiskFillsUp",
+    "KafkaFilesRunOut",
+    "KafkaCertificateEnds",
+    "KafkaClusterAbsent",
+    "KafkaMetricsWithheld",
+];
 
 const FIRING: &str = r#"alertstate="firing""#;
 

@@ -35,6 +35,16 @@ metadata:
     {{- with .labels }}{{ toYaml . | nindent 4 }}{{ end }}
 spec:
   {{- /* The output of `ottla generate alerts`. */}}
-  {{- $.Files.Get "files/alerts.yml" | trim | nindent 2 }}
+  {{- $file := $.Files.Get "files/alerts.yml" | fromYaml }}
+  {{- range $file.groups }}
+  {{- range .rules }}
+  {{- /* The generated rule forgets a cluster after an hour. This release's cluster must always exist. */}}
+  {{- if and (eq .alert "KafkaClusterAbsent") $.Values.metrics.serviceMonitor.enabled }}
+  {{- $absent := printf "group by (kafka_cluster) (absent(up{job=\"kafka\", kafka_cluster=%q}))" (include "ottla.globalName" $) }}
+  {{- $_ := set . "expr" (printf "%s or %s" .expr $absent) }}
+  {{- end }}
+  {{- end }}
+  {{- end }}
+  {{- toYaml $file | nindent 2 }}
 {{- end }}
 {{- end }}
