@@ -4,6 +4,8 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use testkit::alerts::{self, Replay};
+use tests::broker_process::binary;
+use tests::tool::Tool;
 
 /// By alert: the minutes within which it fires, and the samples that appear, separated by `; `. `{G` stands for the labels of a group and topic.
 const FIRING: &str = r#"
@@ -82,6 +84,10 @@ fn cases(table: &str) -> impl Iterator<Item = (&str, u64, String)> {
     })
 }
 
+fn rules() -> String {
+    Tool::new(binary()).args(["generate", "alerts"]).stdout()
+}
+
 fn scrape_for(replay: &mut Replay, minutes: u64, scrape: &str) {
     replay.add(&[("node".to_owned(), Some(scrape.to_owned()))]);
     replay.hold(Duration::from_mins(minutes));
@@ -89,7 +95,7 @@ fn scrape_for(replay: &mut Replay, minutes: u64, scrape: &str) {
 
 /// Replays a script after a quiet start.
 fn check(name: &str, script: impl FnOnce(&mut Replay)) {
-    let rules = health::alert_rules();
+    let rules = rules();
     let mut replay = Replay::new(&rules, 0);
     scrape_for(&mut replay, 2, "");
     script(&mut replay);
@@ -99,7 +105,7 @@ fn check(name: &str, script: impl FnOnce(&mut Replay)) {
 
 #[test]
 fn every_rule_has_a_case_of_sudden_series() {
-    let rules = health::alert_rules();
+    let rules = rules();
     let all: BTreeSet<&str> =
         rules.lines().filter_map(|line| Some(line.split_once("- alert: ")?.1)).collect();
     let covered = cases(FIRING).chain(cases(QUIET)).map(|(alert, ..)| alert).chain([NOT_SCRAPED, ABSENT]);

@@ -152,10 +152,10 @@ async fn change(session: &Session, table: &str, action: Action) -> Result<(), Fa
 async fn set(
     session: &Session,
     topic: &str,
+    change: configs::Change,
     settings: impl IntoIterator<Item = (String, String)>,
 ) -> Result<(), Failure> {
-    let changes =
-        settings.into_iter().map(|(key, value)| (key, configs::Change::Inherit, Some(value))).collect();
+    let changes = settings.into_iter().map(|(key, value)| (key, change, Some(value))).collect();
     let answers = configs::alter(
         &session.cluster,
         &[(Resource::new(ResourceKind::Topic, topic), changes)],
@@ -309,7 +309,8 @@ async fn turn_off(session: &Session, report: &TableReport) -> Result<(), Failure
     if ["disabled", "dropping"].contains(&&*report.state) {
         return Ok(());
     }
-    set(session, &report.topic, [(OTTLA_TABLE_MODE.to_string(), "off".to_owned())]).await
+    set(session, &report.topic, configs::Change::Set, [(OTTLA_TABLE_MODE.to_string(), "off".to_owned())])
+        .await
 }
 
 async fn disable(session: &Session, name: &str) -> Result<Outcome, Failure> {

@@ -41,7 +41,8 @@ pub(super) async fn enable(session: &Session, args: &EnableArgs) -> Result<Outco
     let before =
         find(session, &preview.name).await.ok().filter(|it| it.topic == args.topic && it.state != "disabled");
     let idle = before.as_ref().and_then(why_idle);
-    set(session, &args.topic, request.settings).await?;
+    // A tool that applies the topic's file then sees no difference.
+    set(session, &args.topic, configs::Change::Inherit, request.settings).await?;
     if let Some(reason) = &preview.last_invalid {
         notes.push(format!(
             "{} of the last {} records cannot be converted; {reason}.",
