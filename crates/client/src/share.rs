@@ -7,6 +7,7 @@
 //! A broker counts a delivery for every record that it sends, and archives a record after a few. So the consumer never
 //! prefetches, and asks one broker at a time for no more records than its caller wants.
 
+mod acquired;
 mod heartbeat;
 mod session;
 
@@ -21,6 +22,7 @@ use tokio::time::Instant;
 
 use crate::reader::outage::{Availability, Severity, leader_of};
 use crate::{ClientError, Cluster, Record, Topics, Unavailable};
+pub use acquired::visit_acquired;
 use heartbeat::Heartbeat;
 use session::{Member, Session};
 

@@ -2,22 +2,23 @@
 //! either ends.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::ops::ControlFlow;
 use std::sync::Arc;
 use std::time::Duration;
 
-use model::{BrokerId, ErrorCode, Uuid, clamp};
+use model::compression::DECOMPRESSED_BYTES_MAX;
+use model::{BrokerId, Uuid, clamp};
 use protocol::messages::share_acknowledge::{
     AcknowledgePartition, AcknowledgeTopic, AcknowledgementBatch, ShareAcknowledgeRequest,
 };
 use protocol::messages::share_fetch::{
     AcquiredRecords, FetchPartition, FetchTopic, ForgottenTopic, PartitionData, ShareFetchRequest,
 };
-use protocol::{Records, Request, Str};
+use protocol::{Request, Str};
 use tokio::time::Instant;
 
-use super::{Acknowledgement, Key, PAUSE};
+use super::{Acknowledgement, Key, PAUSE, visit_acquired};
 use crate::cluster::{CallOptions, Lane, Target};
-use crate::reader::batches::Fetched;
 use crate::{ClientError, Cluster, Record};
 
 const OPENING: i32 = 0;
@@ -281,26 +282,20 @@ fn by_topic<T>(
 }
 
 /// Returns the records that the member has acquired, and the acquired offsets without a record.
-fn decode(key: &Key, data: PartitionData) -> Result<(Vec<Record>, Vec<Run>), ClientError> {
-    let refused = |code, message| ClientError::Refused { code, message, what: "a share fetch".to_owned() };
-    if data.error_code != 0 {
-        let message = data.error_message.map(|text| text.to_string());
-        return Err(refused(ErrorCode::from_code(data.error_code), message));
-    }
-    let mut ranges = data.acquired_records;
-    ranges.sort_by_key(|range| range.first_offset);
+fn decode(key: &Key, mut data: PartitionData) -> Result<(Vec<Record>, Vec<Run>), ClientError> {
+    ClientError::check(data.error_code, data.error_message.as_deref(), || "a share fetch".to_owned())?;
+    data.acquired_records.sort_by_key(|range| range.first_offset);
     let mut records = Vec::new();
-    if let (Records::Bytes(bytes), Some(first), Some(last)) = (data.records, ranges.first(), ranges.last()) {
-        let wanted = first.first_offset..last.last_offset.saturating_add(1);
-        let fetched = Fetched { topic: &key.0, partition: key.1, bytes, wanted, aborted: Vec::new() };
-        fetched.decode(&mut records).map_err(|reason| refused(ErrorCode::CorruptMessage, Some(reason)))?;
-    }
-    // Batches are sent whole, so they can have records that other members hold.
-    records.retain(|record| {
-        let next = ranges.partition_point(|range| range.last_offset < record.offset);
-        ranges.get(next).is_some_and(|range| range.first_offset <= record.offset)
+    let end = visit_acquired(&key.0, &data, DECOMPRESSED_BYTES_MAX, |record| {
+        records.push(record);
+        ControlFlow::Continue(())
+    })?;
+    // The records of a damaged batch are not gaps. Their locks expire.
+    data.acquired_records.retain_mut(|range| {
+        range.last_offset = range.last_offset.min(end - 1);
+        range.first_offset < end
     });
-    let gaps = gaps(&ranges, records.iter().map(|record| record.offset));
+    let gaps = gaps(&data.acquired_records, records.iter().map(|record| record.offset));
     Ok((records, gaps))
 }
 
@@ -353,4 +348,26 @@ fn acquired_offsets_without_records_are_acknowledged_as_gaps_in_order() {
     runs.extend([(1, 1, 1), (2, 2, 1), (4, 4, 3)]);
     let sent = batches(runs).into_iter().map(|it| (it.first_offset, it.last_offset, it.acknowledge_types[0]));
     assert_eq!(sent.collect::<Vec<_>>(), [(0, 0, 0), (1, 2, 1), (3, 3, 0), (4, 4, 3), (5, 5, 0), (8, 9, 0)]);
+}
+
+#[test]
+fn records_of_a_damaged_batch_are_not_acknowledged_as_gaps() {
+    let batch = |offset| {
+        let mut builder = model::BatchBuilder::new().with_base_offset(model::Offset(offset));
+        builder.push(0, None, Some(b"job"), &[]);
+        builder.build()
+    };
+    let decoded = |bytes: &[u8]| {
+        let data = PartitionData {
+            records: protocol::Records::Bytes(bytes.to_vec().into()),
+            acquired_records: vec![AcquiredRecords { last_offset: 3, ..Default::default() }],
+            ..Default::default()
+        };
+        let (records, gaps) = decode(&("jobs".into(), 0), data).unwrap();
+        (records.len(), gaps)
+    };
+    let mut bytes = [batch(1), batch(2)].concat();
+    assert_eq!(decoded(&bytes), (2, vec![(0, 0, GAP), (3, 3, GAP)]));
+    *bytes.last_mut().unwrap() ^= 1;
+    assert_eq!(decoded(&bytes), (1, vec![(0, 0, GAP)]));
 }
