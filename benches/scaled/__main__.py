@@ -33,7 +33,7 @@ class Row:
         # Each producer has a connection to each node, so this keeps the bytes in flight about the same.
         producers = -(-PRODUCERS // self.nodes)
         batches = REQUEST_KIB // self.batch_kib
-        return f"-t load -p {self.partitions} -c {producers} -f {IN_FLIGHT} -B {self.batch_kib << 10} -s 500 -k {batches} -C {CONSUMERS}"
+        return f"-t load -p {self.partitions} -c {producers} -f {IN_FLIGHT} -B {self.batch_kib << 10} -s 500 -k {batches} -P -C {CONSUMERS}"
 
 
 @dataclass(frozen=True)
@@ -48,8 +48,8 @@ class Model:
         with started(system, row.nodes, DISKS[row.disk], warm_up + self.seconds) as machines:
             if machines.kafka:
                 self.generator.run(machines, JVM_WARM_UP)
-            # At the real speed, this creates the logs and lets the journal grow.
-            self.generator.run(machines, f"{row.options()} -w 0 -d 20 -M 256")
+            # Creates the logs. A real load at this speed would mislead the flusher about its disk.
+            self.generator.run(machines, f"{row.options()} -w 0 -N 8")
             machines.slow_links(self.clock.factor)
             disks = " ".join(f"-D {volume}" for volume in machines.volumes)
             with self.clock.slowed():

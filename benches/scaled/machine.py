@@ -15,6 +15,8 @@ from tests.support.volume import mounted_volume
 
 ROUND_TRIP_MS = 0.25
 LINK_MEGABITS = 25_000
+# For the file system, the journal, and the space that each busy log allocates ahead.
+SPARE_GIB = 1.8
 # The defaults of a machine with 32 cores and 64 GiB.
 OTTLA_SETTINGS = {"ottla.worker.threads": 32, "ottla.memory.budget.bytes": 4 << 30}
 # Kafka's clock is not slowed, so it must not take the slow disks for failures.
@@ -92,7 +94,9 @@ class Machines(RoutedCluster):
 def started(system: str, nodes: int, disk: Disk, seconds: float) -> Iterator[Machines]:
     """Starts nodes whose disks have room for `seconds` at full speed."""
     kafka = kafka_home() if system == "kafka" else None
-    gib = round(seconds * disk.mb_per_s / 1_000 + 1, 1)
+    gib = round(seconds * disk.mb_per_s / 1_000 + SPARE_GIB, 1)
+    if nodes * gib > 0.6 * os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE") / 2**30:
+        raise MemoryError(f"the disks need {nodes * gib:.0f} GiB of memory, which is more than this machine can spare; lower --seconds")
     with contextlib.ExitStack() as stack:
         volumes = [stack.enter_context(mounted_volume(gib, disk.latency_ms, disk.mb_per_s, disk.requests_per_s)) for _ in range(nodes)]
         yield stack.enter_context(Machines(system, volumes, kafka))

@@ -63,6 +63,8 @@ pub struct JournalSizes {
     pub(crate) block: usize,
     /// From this size on, a direct sync of a tail writes little more than the tail.
     pub(crate) large_tail: usize,
+    /// Batches of this size come from producers that want throughput. A log that gets them collects a large tail during a gathered round.
+    pub(crate) medium_batch: usize,
 }
 
 impl JournalSizes {
@@ -73,6 +75,7 @@ impl JournalSizes {
         step: 512 << 10,
         block: 4096,
         large_tail: 8 << 10,
+        medium_batch: 3 << 10,
     };
     /// Makes a few records fill a file.
     pub const TINY: Self = Self {
@@ -82,6 +85,7 @@ impl JournalSizes {
         step: 4 << 10,
         block: 1024,
         large_tail: 128,
+        medium_batch: 96,
     };
 }
 

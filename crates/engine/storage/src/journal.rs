@@ -210,6 +210,11 @@ impl Journal {
         tail.len >= self.sizes.large_tail && tail.last_batch_len > self.sizes.large_tail / 2
     }
 
+    /// Returns whether gathered rounds would take the tail.
+    pub(crate) fn is_gatherable(&self, tail: TailSize) -> bool {
+        tail.last_batch_len >= self.sizes.medium_batch
+    }
+
     /// Returns whether the next frame must wait until one in flight has ended.
     pub(crate) fn is_busy(&self) -> bool {
         let by_time = self.write_time.as_micros() / WRITE_TIME_PER_FRAME.as_micros();

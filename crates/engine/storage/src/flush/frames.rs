@@ -83,7 +83,7 @@ impl Selection {
                 }
                 len = end;
                 selection.load.bytes += size.len;
-                selection.load.large_bytes += if journal.is_large(size) { size.len } else { 0 };
+                selection.load.large_bytes += if journal.is_gatherable(size) { size.len } else { 0 };
                 true
             };
             match target.take_tail(may_block, &mut admits) {
@@ -157,9 +157,10 @@ impl Shared {
         let Framing { journal, requests, .. } = &mut *framing;
         std::mem::swap(requests, &mut self.requests.lock());
         // Frames are acknowledged in order, so small records would wait for a backlog that went through the journal.
-        let is_disk_busy = self.device.is_congested() || journal.gathers();
-        let objection =
-            |size| if_too_long(size).or((is_disk_busy && journal.is_large(size)).then_some(Bypass::BusyDisk));
+        let is_congested = self.device.is_congested();
+        let spares_disk =
+            |size| is_congested && journal.is_large(size) || journal.gathers() && journal.is_gatherable(size);
+        let objection = |size| if_too_long(size).or(spares_disk(size).then_some(Bypass::BusyDisk));
         let mut selection = match self.is_offline() {
             // A direct round reports that to each log.
             true => Selection { direct: requests.drain().collect(), ..Selection::default() },

@@ -512,6 +512,22 @@ fn a_gathered_round_syncs_the_longest_tails_and_journals_the_others() {
 }
 
 #[test]
+fn a_batch_of_a_few_kib_bypasses_the_journal_only_while_rounds_are_gathered() {
+    let fs = SimFs::new();
+    fs.set_journal_sizes(crate::fs::JournalSizes::FULL);
+    let busy = Busy::on(fs);
+    let flusher = busy.log.dir().flusher();
+    let bypasses_after = |value_len| {
+        busy.append(value_len);
+        busy.flush();
+        flusher.bypasses().find(|(reason, _)| *reason == "busy_disk").unwrap().1
+    };
+    assert_eq!([10, 10, 3_500].map(bypasses_after), [0, 0, 0]);
+    flusher.begin_gathering();
+    assert_eq!([1_000, 3_500].map(bypasses_after), [0, 1]);
+}
+
+#[test]
 fn waiting_logs_are_settled_with_one_sync() {
     let fs = SimFs::new();
     fs.set_file_system_sync_min(256);
