@@ -1,6 +1,7 @@
 """Builds batches and requests once, so that both brokers get the same bytes and the client needs little CPU."""
 
 import functools
+import gzip
 import json
 import random
 import struct
@@ -17,7 +18,7 @@ PRODUCE, FETCH, LIST_OFFSETS, METADATA, FIND_COORDINATOR, API_VERSIONS, DESCRIBE
 SHARE_GROUP_HEARTBEAT, SHARE_FETCH = 76, 78
 MIB, GIB = 1 << 20, 1 << 30
 # `lz4-go` declares blocks of 4 MiB, as Go's clients do. The others declare 64 KiB.
-CODEC_IDS = {"none": 0, "lz4": 3, "lz4-go": 3, "zstd": 4}
+CODEC_IDS = {"none": 0, "gzip": 1, "lz4": 3, "lz4-go": 3, "zstd": 4}
 
 
 def uvarint(number: int) -> bytes:
@@ -66,6 +67,8 @@ def compress(codec: str, plain: bytes) -> bytes:
         # A stream without a content size, as from the Java client.
         stream = zstandard.ZstdCompressor(3).compressobj()
         return stream.compress(plain) + stream.flush()
+    if codec == "gzip":
+        return gzip.compress(plain)
     if codec == "none":
         return plain
     size = lz4.frame.BLOCKSIZE_MAX4MB if codec == "lz4-go" else lz4.frame.BLOCKSIZE_MAX64KB
