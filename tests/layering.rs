@@ -57,7 +57,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
     ("health", &["balancer", "diagnosis", "findings", "model", "protocol", "client"]),
     ("record-codec", &["model", "protocol", "client", "schema-formats"]),
     ("query", &["model", "client", "schema-formats", "units", "values"]),
-    ("redrive", &["model", "protocol", "config", "client", "query", "record-codec"]),
+    ("redrive", &["model", "protocol", "config", "diagnosis", "client", "plans", "query", "record-codec"]),
     ("plans", &["model", "protocol", "security", "config", "client", "health"]),
     ("command-support", &["model", "config", "platform", "client", "plans", "query"]),
     (
@@ -72,6 +72,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
             "command-support",
             "query",
             "record-codec",
+            "redrive",
             "schema-formats",
             "plain-text",
             "values",

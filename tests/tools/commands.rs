@@ -13,6 +13,7 @@ mod divergence;
 mod doctor;
 mod encodings;
 mod exact_input;
+mod exec;
 mod groups;
 mod import;
 mod loading;

@@ -105,7 +105,24 @@ pub struct Commit {
     pub offset: i64,
     /// The number of a share group's unfinished records, if the broker reports it.
     unfinished: Option<i64>,
+    /// The offset of the oldest of them, if the broker reports it.
+    first_unfinished: Option<i64>,
     error: ErrorCode,
+}
+
+impl Commit {
+    /// Stands for a partition without a commit, all of whose records count as lag. Its offset is −1.
+    #[must_use]
+    pub fn missing(topic: &str, partition: i32) -> Self {
+        Self {
+            topic: topic.to_owned(),
+            partition,
+            offset: -1,
+            unfinished: None,
+            first_unfinished: None,
+            error: ErrorCode::None,
+        }
+    }
 }
 
 /// Measures a group's lag in every partition for which it has committed an offset, or has a start offset.
@@ -128,7 +145,15 @@ pub async fn measure_all(
 
 /// Like [`measure_all`], but does not count records that are deleted, or that a share group has finished.
 pub async fn backlogs(cluster: &Cluster, groups: &[&str], wait: Wait) -> Vec<Result<Backlog, ClientError>> {
-    let commits = commits(cluster, groups, wait).await;
+    backlogs_after(cluster, &commits(cluster, groups, wait).await, wait).await
+}
+
+/// Like [`backlogs`], from the [`commits`] of each group.
+pub async fn backlogs_after(
+    cluster: &Cluster,
+    commits: &[Result<Vec<Commit>, ClientError>],
+    wait: Wait,
+) -> Vec<Result<Backlog, ClientError>> {
     let partitions = commits.iter().flatten().flatten().map(|found| (found.topic.as_str(), found.partition));
     let logs = log_ranges(cluster, partitions.collect(), wait).await;
     let mut lags: Vec<_> = commits.iter().map(|commits| in_records(commits, &logs)).collect();
@@ -159,6 +184,7 @@ pub async fn commits(
         partition: found.partition,
         offset: found.offset,
         unfinished: None,
+        first_unfinished: None,
         error: ErrorCode::None,
     };
     let committed = groups::offsets_of_all(cluster, groups, wait).await.into_iter();
@@ -189,6 +215,7 @@ fn share_commits(topics: &[DescribeShareGroupOffsetsResponseTopic]) -> Vec<Commi
             partition: partition.partition_index,
             offset: partition.start_offset,
             unfinished: Some(partition.lag).filter(|lag| *lag >= 0),
+            first_unfinished: shares::first_unfinished(partition),
             error: ErrorCode::from_code(partition.error_code),
         }));
     }
@@ -245,7 +272,8 @@ type Measured = Result<Backlog, ClientError>;
 
 fn in_records(commits: &Commits, logs: &LogRanges<'_>) -> Measured {
     let mut partitions = Vec::new();
-    for Commit { topic, partition, offset, unfinished, error } in commits.as_ref().map_err(Clone::clone)? {
+    for commit in commits.as_ref().map_err(Clone::clone)? {
+        let Commit { topic, partition, offset, unfinished, first_unfinished, error } = commit;
         let Range { start, end } = match logs.get(&(topic.as_str(), *partition)) {
             Some(Ok(log)) => log.clone(),
             Some(Err(error)) if error.code() != Some(ErrorCode::UnknownTopicOrPartition) => {
@@ -255,7 +283,7 @@ fn in_records(commits: &Commits, logs: &LogRanges<'_>) -> Measured {
             _ => continue,
         };
         ClientError::check(error.code(), None, || format!("the start offset in {topic}-{partition}"))?;
-        let oldest = start.max(*offset);
+        let oldest = start.max(first_unfinished.unwrap_or(*offset));
         let records = (end - oldest).min(unfinished.unwrap_or(i64::MAX)).max(0);
         let position = PartitionLag {
             topic: topic.clone(),
@@ -302,9 +330,14 @@ mod tests {
     #[test]
     fn committed_offset_is_kept_and_the_age_is_that_of_the_oldest_record_left() {
         let logs = LogRanges::from([(("t", 0), Ok(30..50))]);
-        for (offset, unfinished, records, unread) in [(1, None, 20, 30..50), (35, Some(1), 1, 35..50)] {
-            let commit =
-                Commit { topic: "t".to_owned(), partition: 0, offset, unfinished, error: ErrorCode::None };
+        for (offset, unfinished, first_unfinished, records, unread) in [
+            (1, None, None, 20, 30..50),
+            (35, Some(1), None, 1, 35..50),
+            (35, Some(1), Some(49), 1, 49..50),
+            // Redriven jobs.
+            (50, Some(2), Some(32), 2, 32..50),
+        ] {
+            let commit = Commit { offset, unfinished, first_unfinished, ..Commit::missing("t", 0) };
             let measured = [in_records(&Ok(vec![commit]), &logs)];
             let partition = &measured[0].as_ref().unwrap().partitions[0];
             assert_eq!((partition.position.committed, partition.records), (offset, records));

@@ -31,6 +31,12 @@ pub fn plural(number: usize, noun: &str) -> String {
     format!("{number} {noun}{}", if number == 1 { "" } else { "s" })
 }
 
+/// Formats `1 record` or `1,200 records`.
+#[must_use]
+pub fn records(number: u64) -> String {
+    format!("{} record{}", count(number), if number == 1 { "" } else { "s" })
+}
+
 /// Formats a duration in its two largest units: `45s`, `3m20s`, `2h5m`, `3d4h`.
 #[must_use]
 pub fn span(seconds: u64) -> String {

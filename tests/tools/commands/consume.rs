@@ -186,7 +186,7 @@ fn internal_topics_are_decoded() {
 }
 
 /// Returns a broker whose share group `q` starts at the beginning, and archives a record after two deliveries.
-fn queue() -> Fixture {
+pub(super) fn queue() -> Fixture {
     let fixture =
         Fixture::new(&["offsets.topic.num.partitions=1", "share.coordinator.state.topic.num.partitions=1"]);
     fixture.stdout_of(&[
@@ -200,7 +200,7 @@ fn queue() -> Fixture {
 }
 
 /// The long timeout keeps a slow broker from looking like an empty queue.
-const TAKE: [&str; 6] = ["consume", "jobs", "--share-group", "q", "--timeout", "10m"];
+pub(super) const TAKE: [&str; 6] = ["consume", "jobs", "--share-group", "q", "--timeout", "10m"];
 
 #[test]
 fn share_group_acknowledges_only_what_was_printed() {
@@ -222,6 +222,38 @@ fn share_group_acknowledges_only_what_was_printed() {
     for wrong in [&["--filter", "value < 5"][..], &["--follow", "--ack", "release"], &["--from", "start"]] {
         fixture.fails(&[&TAKE, wrong].concat(), 2);
     }
+}
+
+#[test]
+fn queue_whose_state_is_unavailable_does_not_look_empty() {
+    let settings = [
+        "offsets.topic.num.partitions=1",
+        "share.coordinator.state.topic.num.partitions=1",
+        // Otherwise the controller adds replicas, and the coordinator fails over.
+        "share.coordinator.state.topic.replication.factor=1",
+        "share.coordinator.state.topic.min.isr=1",
+    ];
+    let mut cluster = Cluster::start(3, &settings);
+    for (name, broker) in [("__consumer_offsets", 1), ("__share_group_state", 3), ("jobs", 1)] {
+        cluster.create_topic(assigned_topic(name, &[&[broker]]));
+    }
+    cluster.client().produce("jobs", 0, RawBatch::of(&["a"], now_ms()));
+    cluster.ottla(&["share", "seek", "q", "jobs", "--to", "start", "--yes"]).succeeds();
+    cluster.stop(3);
+    // The member gets its partition, and its fetches return neither records nor an error.
+    let waited = cluster.ottla_via(1, &["consume", "jobs", "--share-group", "q", "--timeout", "5s"]).fails();
+    assert!(waited.stdout.is_empty(), "{waited}");
+    cluster.restart(3);
+    assert_eq!(cluster.ottla_via(1, &TAKE).stdout(), "a\n");
+}
+
+#[test]
+fn jobs_that_are_not_due_do_not_make_the_member_wait() {
+    let fixture = queue();
+    fixture.fill("jobs", "1", "k:later\n");
+    fixture.stdout_of(&["config", "set", "group:q", "ottla.share.delivery.delay.ms=3600000"]);
+    let finished = fixture.tool(&["consume", "jobs", "--share-group", "q"]).run();
+    assert!(finished.code == Some(0) && finished.stderr.contains("left in the queue: 1"), "{finished}");
 }
 
 #[test]

@@ -117,6 +117,32 @@ fn age_of_a_queue_is_that_of_its_oldest_unfinished_job() {
 }
 
 #[test]
+fn age_of_a_queue_ignores_finished_jobs_and_includes_redriven_ones() {
+    let (broker, console) = super::start();
+    broker.ottla(&["config", "set", "group:packers", "share.auto.offset.reset=earliest"]).succeeds();
+    broker.ottla(&["topic", "create", "jobs", "--partitions", "1"]).succeeds();
+    broker.ottla(&["produce", "jobs", "--timestamp", "1h ago"]).stdin("old\nold\n").succeeds();
+    for outcome in ["reject", "accept"] {
+        broker
+            .ottla(&["consume", "jobs", "--share-group", "packers", "-n", "1", "--ack", outcome])
+            .succeeds();
+    }
+    broker.ottla(&["produce", "jobs"]).stdin("new\n").succeeds();
+    let assert_backlog = |lag: u64, is_old: bool| {
+        let item = &json_of(&broker, &["group", "lag", "packers"])["items"][0];
+        assert!(
+            item["lag"] == lag && (item["behind_seconds"].as_u64().unwrap() >= 3_600) == is_old,
+            "{item}"
+        );
+        let page = console.get("/groups/packers");
+        assert!(page["lag"] == lag && (page["behind_ms"].as_u64().unwrap() >= 3_600_000) == is_old, "{page}");
+    };
+    assert_backlog(1, false);
+    broker.ottla(&["share", "redrive", "packers"]).succeeds();
+    assert_backlog(2, true);
+}
+
+#[test]
 fn age_of_a_wide_group_covers_its_last_partition() {
     const LAST: i32 = 259;
     let (broker, console) = super::start();

@@ -1,8 +1,8 @@
-//! Share groups: members and offsets.
+//! Share groups: members, offsets and failed jobs.
 
 use std::collections::BTreeMap;
 
-use protocol::Str;
+use model::ErrorCode;
 use protocol::messages::alter_share_group_offsets::{
     AlterShareGroupOffsetsRequest, AlterShareGroupOffsetsRequestPartition, AlterShareGroupOffsetsRequestTopic,
 };
@@ -11,13 +11,19 @@ use protocol::messages::delete_share_group_offsets::{
 };
 use protocol::messages::describe_share_group_offsets::{
     DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsRequestGroup,
-    DescribeShareGroupOffsetsResponseGroup, DescribeShareGroupOffsetsResponseTopic,
+    DescribeShareGroupOffsetsResponseGroup, DescribeShareGroupOffsetsResponsePartition,
+    DescribeShareGroupOffsetsResponseTopic,
 };
 use protocol::messages::share_group_describe::{DescribedGroup, ShareGroupDescribeRequest};
+use protocol::queues::QueuesRequest;
+use protocol::{Str, tags};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
 
 use super::coordinators::AtCoordinators;
-use super::{Answers, Wait};
-use crate::{ClientError, Cluster, CoordinatorKind};
+use super::{Answers, Wait, private};
+use crate::error::is_leader_change;
+use crate::{ClientError, Cluster, CoordinatorKind, Target};
 
 /// # Errors
 /// There is no such share group.
@@ -51,17 +57,7 @@ pub async fn offsets_of_all(
     let api = AtCoordinators::<DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsResponseGroup> {
         kind: CoordinatorKind::Group,
         version_max: i16::MAX,
-        request: |groups| {
-            let all_topics = |group_id| DescribeShareGroupOffsetsRequestGroup {
-                group_id,
-                topics: None,
-                ..DescribeShareGroupOffsetsRequestGroup::default()
-            };
-            DescribeShareGroupOffsetsRequest {
-                groups: groups.into_iter().map(all_topics).collect(),
-                ..DescribeShareGroupOffsetsRequest::default()
-            }
-        },
+        request: offsets_request,
         entries: |response| response.groups,
         status: |group| (group.group_id.clone(), group.error_code),
     };
@@ -72,6 +68,57 @@ pub async fn offsets_of_all(
         Ok(group.topics)
     });
     checked.collect()
+}
+
+/// Returns a request for the offsets of `groups` in all topics, including the [`first_unfinished`] ones.
+#[must_use]
+pub fn offsets_request(groups: Vec<Str>) -> DescribeShareGroupOffsetsRequest {
+    let all_topics = |group_id| DescribeShareGroupOffsetsRequestGroup {
+        group_id,
+        topics: None,
+        ..DescribeShareGroupOffsetsRequestGroup::default()
+    };
+    let mut request = DescribeShareGroupOffsetsRequest {
+        groups: groups.into_iter().map(all_topics).collect(),
+        ..DescribeShareGroupOffsetsRequest::default()
+    };
+    request.unknown_tags.mark(tags::FIRST_UNFINISHED);
+    request
+}
+
+/// Returns the offset of the oldest unfinished job, if the broker reports it. The start offset can be that of a finished job, and
+/// redriven jobs precede it.
+#[must_use]
+pub fn first_unfinished(partition: &DescribeShareGroupOffsetsResponsePartition) -> Option<i64> {
+    partition.unknown_tags.read(tags::FIRST_UNFINISHED).map(|offset| offset.0)
+}
+
+/// Calls an operation on a partition's failed jobs at its leader, and retries during a failover. See [`protocol::queues::operation`].
+///
+/// # Errors
+/// The leader refuses, or is unavailable. Apache Kafka and a cluster with older brokers return `UNSUPPORTED_VERSION`.
+pub async fn call_leader<T: DeserializeOwned>(
+    cluster: &Cluster,
+    (topic, partition): (&str, i32),
+    operation: i8,
+    body: &impl Serialize,
+) -> Result<T, ClientError> {
+    let what = format!("the failed jobs in {topic}-{partition}");
+    let is_transient = |error: &ClientError| {
+        error.is_of_network()
+            || error
+                .code()
+                .is_some_and(|code| is_leader_change(code) || code == ErrorCode::CoordinatorNotAvailable)
+    };
+    let mut backoff = Wait::ForFailover.backoff(cluster);
+    loop {
+        let leader = Target::Broker(cluster.leader(topic, partition).await?);
+        match private::call::<QueuesRequest, T>(cluster, leader, &what, (operation, body)).await {
+            Err(error) if is_transient(&error) && backoff.allows_retry() => cluster.forget_topic(topic),
+            result => return result,
+        }
+        backoff.pause().await;
+    }
 }
 
 /// Sets the start offsets of an empty group from `(topic, partition, offset)` entries. Results are keyed by

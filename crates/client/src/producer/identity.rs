@@ -6,18 +6,26 @@ use std::time::Duration;
 
 use model::{ErrorCode, ProducerEpoch, ProducerId, clamp};
 use parking_lot::Mutex;
+use protocol::messages::add_offsets_to_txn::AddOffsetsToTxnRequest;
 use protocol::messages::add_partitions_to_txn::{AddPartitionsToTxnRequest, AddPartitionsToTxnTopic};
 use protocol::messages::end_txn::EndTxnRequest;
 use protocol::messages::init_producer_id::{InitProducerIdRequest, InitProducerIdResponse};
+use protocol::messages::txn_offset_commit::{
+    TxnOffsetCommitRequest, TxnOffsetCommitRequestPartition, TxnOffsetCommitRequestTopic,
+};
 use tokio::sync::OnceCell;
 use tokio::time::Instant;
 
 use super::{Key, ProducerOptions};
+use crate::admin::fan_out::by_topic;
+use crate::admin::groups::GroupOffset;
 use crate::cluster::Target;
 use crate::{ClientError, Cluster, CoordinatorKind};
 
 /// In later versions, brokers add partitions to a transaction implicitly, and every EndTxn bumps the epoch.
 const END_TXN_VERSION_MAX: i16 = 4;
+/// In later versions, TxnOffsetCommit replaces AddOffsetsToTxn.
+const OFFSET_COMMIT_VERSION_MAX: i16 = 4;
 /// The last Produce version for transactional producers that send AddPartitionsToTxn themselves.
 pub(super) const PRODUCE_VERSION_MAX: i16 = 11;
 const PAUSE: Duration = Duration::from_millis(20);
@@ -34,7 +42,7 @@ pub(super) struct Identity {
     transactional_id: Option<String>,
     transaction_timeout: Duration,
     current: Mutex<Arc<OnceCell<ProducerIdentity>>>,
-    /// Partitions added to the current transaction.
+    /// Partitions added to the current transaction. A group whose offsets were added has the partition −1.
     added: Mutex<HashSet<Key>>,
 }
 
@@ -124,10 +132,60 @@ impl Identity {
         Ok(())
     }
 
-    pub(super) async fn end(&self, cluster: &Cluster, is_committed: bool) -> Result<(), ClientError> {
-        let Some(id) = &self.transactional_id else {
-            return Err(ClientError::Invalid("a transaction needs a transactional id".to_owned()));
+    /// Adds offsets of a group without members to the transaction.
+    pub(super) async fn add_offsets(
+        &self,
+        cluster: &Cluster,
+        group: &str,
+        offsets: &[GroupOffset],
+    ) -> Result<(), ClientError> {
+        let Some((id, identity)) = self.transactional_id.as_deref().zip(self.current(cluster).await?) else {
+            return Err(needs_id());
         };
+        let request = AddOffsetsToTxnRequest {
+            transactional_id: id.into(),
+            producer_id: identity.id.0,
+            producer_epoch: identity.epoch.0,
+            group_id: group.into(),
+            ..AddOffsetsToTxnRequest::default()
+        };
+        let target = Target::Coordinator(CoordinatorKind::Transaction, id);
+        until_settled(cluster, || async { Ok((cluster.send(target, &request).await?.error_code, ())) })
+            .await?;
+        self.added.lock().insert((group.into(), -1));
+        let partition = |offset: &GroupOffset| TxnOffsetCommitRequestPartition {
+            partition_index: offset.partition,
+            committed_offset: offset.offset,
+            committed_leader_epoch: offset.leader_epoch,
+            committed_metadata: Some(offset.metadata.as_str().into()),
+            ..TxnOffsetCommitRequestPartition::default()
+        };
+        let topic = |(name, partitions): (&str, _)| TxnOffsetCommitRequestTopic {
+            name: name.into(),
+            partitions,
+            ..TxnOffsetCommitRequestTopic::default()
+        };
+        let topics = by_topic(offsets.iter().map(|offset| (&*offset.topic, partition(offset))));
+        let request = TxnOffsetCommitRequest {
+            transactional_id: id.into(),
+            group_id: group.into(),
+            producer_id: identity.id.0,
+            producer_epoch: identity.epoch.0,
+            topics: topics.into_iter().map(topic).collect(),
+            ..TxnOffsetCommitRequest::default()
+        };
+        let target = Target::Coordinator(CoordinatorKind::Group, group);
+        let committed = until_settled(cluster, || async {
+            let response = cluster.send_at_most(target, OFFSET_COMMIT_VERSION_MAX, &request).await?;
+            let mut codes =
+                response.topics.iter().flat_map(|topic| &topic.partitions).map(|it| it.error_code);
+            Ok((codes.find(|code| *code != 0).unwrap_or(0), ()))
+        });
+        committed.await
+    }
+
+    pub(super) async fn end(&self, cluster: &Cluster, is_committed: bool) -> Result<(), ClientError> {
+        let Some(id) = &self.transactional_id else { return Err(needs_id()) };
         if self.added.lock().is_empty() {
             return Ok(());
         }
@@ -163,6 +221,10 @@ impl Identity {
         }
         Ok(())
     }
+}
+
+fn needs_id() -> ClientError {
+    ClientError::Invalid("a transaction needs a transactional id".to_owned())
 }
 
 /// Retries while the previous transaction is still completing, or the cluster has only just started.

@@ -4,7 +4,7 @@ mod position;
 mod resource;
 mod spelling;
 
-pub use client::text::{count, plural, size, span};
+pub use client::text::{count, plural, records, size, span};
 pub use position::{Position, end_of, starts_of};
 pub use query::time::{iso, parse_span, parse_time};
 pub use query::units::parse_size;

@@ -2,7 +2,7 @@
 
 mod redrive;
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::process::ExitCode;
 use std::time::Duration;
 
@@ -10,7 +10,7 @@ use clap::{Args, Subcommand};
 use client::admin::{groups, shares};
 use diagnosis::jobs::list_offsets;
 use health::evidence::{Brokers, Jobs};
-use model::ErrorCode;
+use model::{ErrorCode, shell};
 use plans::{Operation, Permission, Plan};
 use serde_json::{Value, json};
 
@@ -29,7 +29,7 @@ pub(crate) enum ShareVerb {
     /// Reset the offsets of a share group that has no members
     #[command(visible_alias = "reset", after_help = "Examples:\n  ottla share seek jobs orders --to start")]
     Seek(SeekArgs),
-    /// Send a share group's dead letters back to their topics, each one once
+    /// Make a share group's failed jobs available to it again
     #[command(
         after_help = "Examples:\n  ottla share redrive packers --dry-run\n  ottla share redrive packers --filter 'value.amount > 100'"
     )]
@@ -107,6 +107,7 @@ const JOBS: &[Column] = &[
     col("WAITING", "waiting"),
     col("IN FLIGHT", "in_flight"),
     col("DELAYED", "delayed"),
+    col("FAILED", "failed"),
 ];
 const OUTCOMES: &[Column] = &[
     col("PARTITION", "partition"),
@@ -174,9 +175,39 @@ async fn description(session: &Session, name: &str) -> Result<(Value, String), F
             text.push_str(&format!("Latest discarded offsets of {partition}: {}\n", list_offsets(&ranges)));
         }
     }
+    text.push_str(&failed_jobs(session, name, &partitions));
     let item =
         json!({ "group": name, "state": &*group.group_state, "members": members, "partitions": partitions });
     Ok((item, text))
+}
+
+/// Returns the lines that count the failed jobs, and name the commands for them.
+fn failed_jobs(session: &Session, group: &str, partitions: &[Value]) -> String {
+    let sum = |field: &str| partitions.iter().filter_map(|item| item[field].as_u64()).sum::<u64>();
+    let mut text = String::new();
+    let cluster = session.common.same_cluster();
+    let failed = partitions.iter().filter(|item| item["failed"].as_u64() > Some(0));
+    let topics: BTreeSet<&str> =
+        failed.filter_map(|item| Some(item["partition"].as_str()?.rsplit_once('-')?.0)).collect();
+    for topic in topics {
+        let options = format!(" {}{cluster}", shell::option("--failed", group));
+        let command = shell::with_operand("ottla consume", topic, &options);
+        text.push_str(&format!("To read the failed jobs: {}\n", escape(&command)));
+    }
+    if partitions.iter().any(|item| item["failed_is_approximate"] == true) {
+        text.push_str(
+            "The failures are too scattered to be stored exactly, so FAILED includes finished jobs.\n",
+        );
+    }
+    let deleted = sum("failed_deleted");
+    if deleted > 0 {
+        text.push_str(&format!("Failed jobs that remain only as dead letters, if at all: {deleted}\n"));
+    }
+    if sum("failed") + deleted > 0 {
+        let command = shell::with_operand("ottla share redrive", group, &cluster);
+        text.push_str(&format!("To send them back: {}\n", escape(&command)));
+    }
+    text
 }
 
 async fn jobs(session: &Session, group: &str, topics: &[&str]) -> Result<Jobs, Failure> {

@@ -256,6 +256,7 @@ impl Console {
             ["groups"] => groups::page(user).await,
             ["groups", group] => groups::group(user, group).await,
             ["share-groups"] => share_groups::page(user).await,
+            ["share-groups", group] => share_groups::failed_jobs(user, group).await,
             ["tables"] => tables::page(user).await,
             ["mirrors"] => mirrors::page(user).await,
             ["clients"] => clients::page(user, None).await,

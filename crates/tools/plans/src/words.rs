@@ -1,16 +1,13 @@
 //! Formats the figures in a plan's sentences.
 
+pub(crate) use client::text::records;
+
 /// Number of items that a plan names before it counts the rest.
 pub(crate) const NAMED_MAX: usize = 5;
 
 /// Formats milliseconds as `3d4h`, rounded up to a second.
 pub(crate) fn span(ms: i64) -> String {
     client::text::span(ms.max(0).unsigned_abs().div_ceil(1000))
-}
-
-/// Formats a count with thousands separators: `1,200 records`.
-pub(crate) fn records(count: u64) -> String {
-    format!("{} record{}", client::text::count(count), if count == 1 { "" } else { "s" })
 }
 
 /// Joins the first few items, and counts the others: `a, b and 7 more`.

@@ -19,7 +19,7 @@ use super::destination::Destination;
 use super::interrupt::Interrupts;
 use super::load;
 use super::ui::{Column, Failure, Outcome, Progress, col, print_stderr};
-use super::words::{Position, end_of, parse_size, parse_span, starts_of};
+use super::words::{Position, end_of, parse_size, parse_span, records, starts_of};
 
 /// Number of unacknowledged records at which the producer waits for half of them.
 const ROUND: usize = 10_000;
@@ -141,7 +141,7 @@ async fn plan(session: &Session, args: &ProduceArgs, destination: &Destination) 
     if held > 0 {
         plan.destroys(format!(
             "Topic {topic} has up to {}. Its consumers will receive the test records, which cannot be removed separately.",
-            load::records(held.unsigned_abs())
+            records(held.unsigned_abs())
         ));
         if destination.retention().is_some_and(|retention| retention.bytes.is_some()) {
             plan.destroys("Its retention.bytes may delete the existing records to make room.");
@@ -181,7 +181,7 @@ async fn produce(session: &Session, args: &ProduceArgs) -> Result<Outcome, Failu
     let mut item = result.item();
     item["unknown"] = sent.unknown.into();
     if sent.unknown > 0 {
-        print_stderr(&format!("{} more may have been written", load::records(sent.unknown)));
+        print_stderr(&format!("{} more may have been written", records(sent.unknown)));
     }
     let failures = sent.error.map(Failure::from).into_iter().chain(stopped);
     Ok(failures.fold(Outcome::table(COLUMNS, vec![item]), Outcome::failed))

@@ -1,5 +1,7 @@
 //! `ottla consume`
 
+mod drain;
+mod exec;
 mod format;
 mod partitions;
 mod pipe;
@@ -23,6 +25,7 @@ use super::decoding::{SchemaArgs, Schemas, unknown_field, unreadable};
 use super::transactions::IsolationArgs;
 use super::ui::{Failure, Outcome, Output, print_stderr};
 use super::words::Position;
+use exec::Worker;
 use format::Format;
 use printer::Printer;
 use query::Filter;
@@ -42,6 +45,8 @@ const HELP: &str = "Examples:
   ottla consume orders -f '%p %o %k %v\\n'
   ottla consume 'orders-*' --follow                        all matching topics, including new ones
   ottla consume jobs --share-group workers -n 1            take one record from a queue
+  ottla consume jobs --share-group workers --follow --exec ./work.sh
+  ottla consume jobs --failed workers -o wide              a queue's failed jobs, which stay as they are
   ottla consume __consumer_offsets --filter 'key.group == \"billing\"'
   ottla consume orders --registry http://localhost:8081    decode with a registry other than the built-in one
 
@@ -81,6 +86,9 @@ pub struct ConsumeArgs {
     /// Consume as a member of this group, and commit offsets
     #[arg(short, long, value_name = "GROUP")]
     group: Option<String>,
+    /// Read the jobs that have failed in this share group, without using up a delivery
+    #[arg(long, value_name = "GROUP", conflicts_with_all = ["group", "share_group", "from", "to", "tail", "follow", "committed", "uncommitted"])]
+    failed: Option<String>,
     /// Only records that match this expression
     #[arg(long, value_name = "EXPRESSION", value_parser = Filter::parse)]
     filter: Option<Filter>,
@@ -141,15 +149,19 @@ impl ConsumeArgs {
     }
 
     fn format(&self) -> Result<Format, Failure> {
-        match (&self.format, self.common.output) {
-            (Some(format), _) => Ok(format.clone()),
-            (None, Output::Json) => Ok(Format::json()),
-            (None, Output::Wide) => Ok(Format::wide()),
-            (None, Output::Table) => Ok(Format::values()),
-            (None, Output::Yaml | Output::Csv | Output::Name) => Err(Failure::usage(
-                "records can be printed as table, wide or json, or with --format".to_owned(),
-            )),
-        }
+        let is_for_command = self.queue.exec.is_some();
+        let format = match (&self.format, self.common.output) {
+            (Some(format), _) => format.clone(),
+            (None, Output::Json) => Format::json(),
+            (None, Output::Wide) => Format::wide(),
+            (None, Output::Table) if is_for_command => Format::bare_value(),
+            (None, Output::Table) => Format::values(),
+            (None, Output::Yaml | Output::Csv | Output::Name) => {
+                let message = "records can be printed as table, wide or json, or with --format";
+                return Err(Failure::usage(message.to_owned()));
+            }
+        };
+        Ok(if is_for_command { format.unescaped() } else { format })
     }
 }
 
@@ -179,14 +191,20 @@ async fn consume(session: &Session, args: &ConsumeArgs) -> Result<Outcome, Failu
         print_stderr("nothing was read, because a share group counts every delivery");
         return Ok(Outcome::written());
     };
-    let printed = Box::pin(print_records(&mut source, &mut printer, &mut stop, args.common.quiet)).await;
+    let is_quiet = args.common.quiet;
+    let printed = match &args.queue.exec {
+        Some(command) => {
+            Box::pin(Worker { command, stop: &mut stop, is_quiet }.run(&mut source, &mut printer)).await
+        }
+        None => Box::pin(print_records(&mut source, &mut printer, &mut stop, is_quiet)).await,
+    };
     // A read that has its `--count` lacks nothing that is hidden, and may not have met every field.
     let is_at_end = printed == Ok(true);
     let filter = args.filter.as_ref();
     let gaps = [
         filter.filter(|_| printed.is_ok() && printer.left > 0).and_then(unknown_field),
         filter.filter(|_| !args.skip_unreadable).and_then(Filter::omitted).map(unreadable),
-        args.isolation.judge(source.hidden.take().filter(|_| is_at_end), args.common.quiet),
+        args.isolation.judge(source.hidden.take().filter(|_| is_at_end), is_quiet),
     ];
     let failures = tokio::select! {
         biased;

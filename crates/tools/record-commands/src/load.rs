@@ -9,7 +9,6 @@ use tokio::time::timeout;
 use crate::common::Common;
 use crate::interrupt::Interrupts;
 use crate::ui::Output;
-use crate::words::count;
 
 /// Time limits after a signal, for sending the queued records and then for the responses. Together they are below the ten seconds
 /// after which Docker kills a process.
@@ -63,9 +62,4 @@ pub fn error_of(status: DeliveryStatus) -> Option<ClientError> {
 /// Returns whether stdout will lack the sentence that says how many records were written.
 pub fn hides_text(common: &Common) -> bool {
     common.quiet || !matches!(common.output, Output::Table | Output::Wide)
-}
-
-/// Formats `1 record` or `1,200 records`.
-pub fn records(number: u64) -> String {
-    format!("{} record{}", count(number), if number == 1 { "" } else { "s" })
 }

@@ -2,16 +2,15 @@
 
 use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
 
+use client::Record;
 use client::producer::NewRecord;
-use client::schema_registry::RegistryError;
-use client::{ClientError, Record};
-use query::{Decoded, Filter};
-use record_codec::{Decoder, Part, Reason, Undecoded};
+use diagnosis::jobs::FailureCause;
 
 const PREFIX: &[u8] = b"__dlq.errors.";
 /// The broker adds these after the job's own headers. The job may be a letter itself.
 const FIELDS: usize = 6;
-const DECODED_BYTES_MAX: usize = 16 << 20;
+/// Precedes those headers if the leader has listed the job as failed.
+const TOPIC_ID: &[u8] = b"__dlq.ottla.topic.id";
 
 pub(crate) struct Letter<'a> {
     record: &'a Record,
@@ -20,7 +19,9 @@ pub(crate) struct Letter<'a> {
     pub(crate) group: &'a str,
     pub(crate) topic: &'a str,
     pub(crate) partition: i32,
-    offset: &'a str,
+    pub(crate) offset: i64,
+    /// The id of the job's topic, if the job was listed as failed.
+    pub(crate) topic_id: Option<&'a [u8]>,
 }
 
 impl<'a> Letter<'a> {
@@ -31,13 +32,16 @@ impl<'a> Letter<'a> {
             let (_, value) = added.clone().find(|(name, _)| name[PREFIX.len()..] == *field.as_bytes())?;
             str::from_utf8(value.as_deref()?).ok()
         };
+        let others = &record.headers[..record.headers.len() - added.clone().count()];
+        let topic_id = others.last().filter(|(name, _)| name == TOPIC_ID).and_then(|(_, id)| id.as_deref());
         Some(Self {
             record,
-            own_headers: record.headers.len() - added.clone().count(),
+            own_headers: others.len() - usize::from(topic_id.is_some()),
+            topic_id,
             group: field("group")?,
             topic: field("topic")?,
             partition: field("partition")?.parse().ok()?,
-            offset: field("offset")?,
+            offset: field("offset")?.parse().ok()?,
         })
     }
 
@@ -68,35 +72,22 @@ impl<'a> Letter<'a> {
     }
 }
 
-/// Evaluates the filter on the letter as `ottla consume` shows it.
-pub(crate) async fn matches(
-    letter: &Record,
-    filter: &Filter,
-    decoder: &mut Decoder,
-) -> Result<bool, ClientError> {
-    let (mut record, mut parts) = (letter.clone(), [None, None]);
-    for part in Part::ALL {
-        let encoded = match decoder.find(letter, part).await {
-            // The letter might match if it could be decoded, or no longer match.
-            Err(Undecoded { id, reason: Reason::Unavailable(error), .. })
-                if !matches!(error, RegistryError::Absent(_)) =>
-            {
-                return Err(ClientError::Invalid(format!(
-                    "failed to read schema {id} for the filter: {error}"
-                )));
-            }
-            found => found.ok().flatten(),
-        };
-        if let Some(json) = encoded.as_ref().and_then(|encoded| encoded.decode(DECODED_BYTES_MAX).ok()) {
-            *(if part == Part::Key { &mut record.key } else { &mut record.value }) = Some(json.text);
-            parts[part as usize] = encoded;
-        }
-    }
-    let [key, value] = parts.each_ref().map(|encoded| encoded.as_ref()?.typed());
-    let too_costly = || {
-        ClientError::Invalid(format!("the filter takes too long for the letter at offset {}", letter.offset))
+/// Gives a failed job the headers that its letter would have, except for the delivery count.
+pub(crate) fn add_headers(job: &mut Record, group: &str, cause: FailureCause) {
+    let message = match cause {
+        FailureCause::Rejected => "Offset rejected by client.",
+        FailureCause::DeliveryLimit => "Offset delivery count exceeded the threshold.",
+        FailureCause::Expired => "Record exceeded the maximum age.",
+        FailureCause::Mixed => "Offset is among failed records, and may have been finished.",
     };
-    filter.is_true_within_limits(Decoded { record: &record, key, value }).ok_or_else(too_costly)
+    let headers = [
+        ("__dlq.errors.topic", job.topic.to_string()),
+        ("__dlq.errors.partition", job.partition.to_string()),
+        ("__dlq.errors.offset", job.offset.to_string()),
+        ("__dlq.errors.group", group.to_owned()),
+        ("__dlq.errors.message", message.to_owned()),
+    ];
+    job.headers.extend(headers.map(|(name, value)| (name.into(), Some(value.into()))));
 }
 
 #[cfg(test)]

@@ -1,270 +1,202 @@
-//! Sends a share group's dead letters back to the topics that they came from. The command and the console share it.
+//! Reads a share group's failed jobs, and sends them back. The commands and the console share it.
 //!
 //! ```text
-//! dead-letter topic ──the group's letters, not yet sent, that match the filter──▶ their original partitions
-//!                                   ▲                                                  │ after each chunk
-//!                                   └──────── ottla.share.redrive.position ◀───────────┘
+//! the leaders' lists of failed jobs ──the topic has the job──▶ available again in place, for this group only
+//!                 │ the topic has lost it
+//!                 ▼
+//! dead letters, and those that no list covers ──in a transaction with the position──▶ written to the topic again
 //! ```
 //!
-//! The position is a setting of the group, because committed offsets expire, and cannot describe the gaps that a filter leaves.
+//! Apache Kafka and release 0.5 keep no list, so their jobs come back only through letters.
 
+mod failed;
+mod filter;
 mod letter;
+mod letters;
+mod plan;
 mod position;
-mod readers;
+mod progress;
+mod reader;
 mod settings;
+mod summary;
+mod writer;
 
-use std::collections::{BTreeMap, HashSet};
-use std::ops::Range;
+use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
-use client::admin::offsets::{self, OffsetSpec, Wanted};
 use client::admin::shares;
-use client::producer::NewRecord;
-use client::{
-    ClientError, Cluster, Producer, ProducerOptions, Reader, ReaderOptions, Record, SchemaRegistry,
-};
-use model::ErrorCode;
+use client::{ClientError, Cluster};
+use model::{ErrorCode, Uuid};
+use protocol::queues::operation;
 use query::Filter;
-use record_codec::{Decoder, Mode};
 
-use letter::Letter;
-use position::Position;
-pub use readers::other_readers;
-
-/// The position is saved after this many letters, so an interrupted run repeats no more.
-const CHUNK_LETTERS: usize = 500;
-const FETCH_BYTES: i32 = 1 << 20;
-/// A letter's duplicate is recognised among at least this many letters before it.
-const FINGERPRINTS_MAX: usize = 100_000;
+pub use failed::{FailedJobs, FailedPartition};
+use filter::Matcher;
+use letters::Mode;
+pub use reader::FailedReader;
+pub use summary::Summary;
 
 #[derive(Debug)]
 pub struct Redrive {
     cluster: Arc<Cluster>,
     group: String,
-    pub dead_letter_topic: String,
-    /// The offsets to look at, by partition of the dead-letter topic.
-    pub ranges: BTreeMap<i32, Range<i64>>,
-    /// The topics that the group reads. A letter is sent nowhere else, whatever it claims.
-    topics: HashSet<String>,
-    position: Position,
+    /// The ids of the topics that the group reads. A letter is sent nowhere else, whatever it claims.
+    topics: HashMap<String, Uuid>,
+    partitions: Vec<(String, i32)>,
+    /// Limit on the letters that are read, and on the jobs that are read for a filter.
+    records_max: u64,
 }
 
-/// Numbers of the group's letters that had not been sent back.
-#[derive(Debug, Default)]
-pub struct Summary {
-    /// The letters that are sent, by topic.
-    pub sent: BTreeMap<String, u64>,
-    pub unmatched: u64,
-    /// The letters that have no copy of their job.
-    pub without_copy: u64,
-    /// The letters from a topic that the group does not read.
-    pub without_topic: u64,
-}
-
-/// One pass over the letters.
-struct Pass<'a> {
-    filter: Option<&'a Filter>,
-    decoder: Decoder,
-    /// `None` in a dry run.
-    producer: Option<Producer>,
-    /// Hashes of the latest jobs, and of those before them. They detect a letter that was written twice after a failure.
-    fingerprints: [HashSet<u64>; 2],
-    /// The error for the first job that is too large for its topic. It fails in every run, so it must not stop the later jobs.
-    too_large: Option<ClientError>,
-    summary: &'a mut Summary,
+/// The letters that a preview has seen.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct LetterBounds {
+    pub topic: String,
+    /// End offsets by partition.
+    pub ends: BTreeMap<i32, i64>,
 }
 
 impl Redrive {
     /// # Errors
-    /// The group does not exist or has no dead-letter topic, or a request fails.
+    /// The group does not exist, or a request fails.
     pub async fn open(cluster: Arc<Cluster>, group: &str) -> Result<Self, ClientError> {
         shares::describe(&cluster, group).await?;
-        let (dead_letter_topic, saved) = settings::read(&cluster, group).await?;
-        let topic = cluster.topic(&dead_letter_topic).await?;
-        let mut position = Position::parse(&saved, topic.id)?;
-        let mut bounds = Vec::new();
-        for spec in [OffsetSpec::Earliest, OffsetSpec::Latest] {
-            let wanted: Vec<_> =
-                topic.partitions.iter().map(|it| Wanted::new(&dead_letter_topic, it.index, spec)).collect();
-            bounds.push(offsets::starts(&cluster, &wanted, false).await?);
+        let mut topics = HashMap::new();
+        let mut partitions = Vec::new();
+        for topic in shares::offsets(&cluster, group).await? {
+            let name = topic.topic_name.to_string();
+            partitions.extend(topic.partitions.iter().map(|it| (name.clone(), it.partition_index)));
+            topics.insert(name, topic.topic_id);
         }
-        let mut ranges = BTreeMap::new();
-        for ((wanted, start), (_, end)) in bounds[0].iter().zip(&bounds[1]) {
-            ranges.insert(wanted.partition, position.fit(wanted.partition, *start..*end)..*end);
+        partitions.sort_unstable();
+        Ok(Self { cluster, group: group.to_owned(), topics, partitions, records_max: u64::MAX })
+    }
+
+    /// Refuses to read more than `records_max` letters or jobs.
+    #[must_use]
+    pub fn reading_at_most(self, records_max: u64) -> Self {
+        Self { records_max, ..self }
+    }
+
+    /// Lists the failed jobs. Returns `None` if the brokers keep no list.
+    ///
+    /// # Errors
+    /// A leader refuses, or is unavailable.
+    pub async fn failed_jobs(&self) -> Result<Option<FailedJobs>, ClientError> {
+        match FailedJobs::list(&self.cluster, &self.group, &self.partitions).await {
+            Err(error) if error.code() == Some(ErrorCode::UnsupportedVersion) => Ok(None),
+            listed => listed.map(Some),
         }
-        let topics = shares::offsets(&cluster, group)
-            .await?
-            .iter()
-            .map(|topic| topic.topic_name.to_string())
-            .collect();
-        Ok(Self { cluster, group: group.to_owned(), dead_letter_topic, ranges, topics, position })
     }
 
     /// Counts what [`Self::send`] would do.
     ///
     /// # Errors
-    /// The letters cannot be read.
+    /// The failed jobs cannot be read.
     pub async fn preview(&self, filter: Option<&Filter>) -> Result<Summary, ClientError> {
         let mut summary = Summary::default();
-        self.run(filter, None, &mut summary).await?;
+        let failed = self.failed_jobs().await?;
+        for partition in failed.iter().flat_map(|it| &it.partitions) {
+            summary.is_approximate |= partition.counts.is_approximate;
+            summary.without_letter += partition.counts.deleted;
+        }
+        if let Some(failed) = &failed {
+            self.in_place(failed, filter, true, &mut summary).await?;
+        }
+        match Box::pin(letters::scan(self, filter, Mode::Preview, &mut summary)).await {
+            Ok(false) if failed.is_none() => return Err(settings::no_topic(&self.group)),
+            Ok(_) => {}
+            Err(error) if failed.is_none() => return Err(error),
+            // The jobs in place do not depend on the letters.
+            Err(error) => summary.skip_letters(error),
+        }
         Ok(summary)
     }
 
-    /// Sends the letters back. `summary` also has those that were sent before an error.
+    /// Sends the jobs back. Only letters within the `approved` bounds of a preview are written again. `summary` also has the jobs that
+    /// were sent before an error.
     ///
     /// # Errors
-    /// The letters cannot be read or written, or the position cannot be saved. If a job is too large, the others are sent first.
-    pub async fn send(self, filter: Option<&Filter>, summary: &mut Summary) -> Result<(), ClientError> {
-        // Nothing must be sent unless it can be remembered.
-        settings::save(&self.cluster, &self.group, &self.position.to_text()?).await?;
-        let producer = Producer::new(Arc::clone(&self.cluster), ProducerOptions::default());
-        self.run(filter, Some(producer), summary).await
-    }
-
-    async fn run(
+    /// A request fails, or another redrive has taken over. If a job is too large, the others are sent first.
+    pub async fn send(
         &self,
         filter: Option<&Filter>,
-        producer: Option<Producer>,
+        approved: Option<&LetterBounds>,
         summary: &mut Summary,
     ) -> Result<(), ClientError> {
-        let decoder = Decoder::new(SchemaRegistry::of_cluster(Arc::clone(&self.cluster)), Mode::Detect);
-        let mut pass =
-            Pass { filter, decoder, producer, fingerprints: Default::default(), too_large: None, summary };
-        let mut position = self.position.clone();
-        for (partition, range) in self.ranges.iter().filter(|(_, range)| !range.is_empty()) {
-            let options = ReaderOptions {
-                bytes_max: FETCH_BYTES,
-                partition_bytes_max: FETCH_BYTES,
-                ..ReaderOptions::default()
-            };
-            let mut reader = Reader::new(Arc::clone(&self.cluster), options);
-            reader.add(&self.dead_letter_topic, *partition, range.start, Some(range.end));
-            let mut next = range.start;
-            while !reader.is_done() {
-                for chunk in reader.next().await?.chunks(CHUNK_LETTERS) {
-                    let mut jobs = Vec::new();
-                    for record in chunk {
-                        position.add(*partition, next..record.offset);
-                        next = record.offset + 1;
-                        jobs.extend(
-                            self.select(&mut pass, &mut position, record)
-                                .await?
-                                .map(|job| (record.offset, job)),
-                        );
-                    }
-                    self.deliver(&mut pass, &mut position, *partition, jobs).await?;
-                }
-            }
+        if let Some(failed) = self.failed_jobs().await? {
+            self.in_place(&failed, filter, false, summary).await?;
         }
-        pass.too_large.map_or(Ok(()), Err)
+        match approved {
+            Some(bounds) => _ = Box::pin(letters::scan(self, filter, Mode::Write(bounds), summary)).await?,
+            // This only shortens later scans, and needs further permissions.
+            None => drop(Box::pin(letters::scan(self, None, Mode::Advance, &mut Summary::default())).await),
+        }
+        summary.left = self.failed_jobs().await?.map_or(0, |failed| failed.waiting());
+        Ok(())
     }
 
-    /// Returns the job to send for a record of the dead-letter topic. One that will never be sent is added to the position.
+    /// Makes the jobs that their topics still have available again.
+    async fn in_place(
+        &self,
+        failed: &FailedJobs,
+        filter: Option<&Filter>,
+        is_dry_run: bool,
+        summary: &mut Summary,
+    ) -> Result<(), ClientError> {
+        let mut matcher = filter.map(|filter| Matcher::new(&self.cluster, filter));
+        if matcher.is_some() {
+            self.check_size(failed.waiting(), "jobs for the filter")?;
+        }
+        for partition in failed.partitions.iter().filter(|partition| partition.counts.waiting > 0) {
+            let (offsets, mut count) = match &mut matcher {
+                Some(matcher) => self.select(partition, matcher, summary).await?,
+                None => (vec![(0, i64::MAX)], partition.counts.waiting),
+            };
+            if !is_dry_run {
+                let id = (&*partition.topic, partition.partition);
+                count = failed::change(&self.cluster, &self.group, id, operation::REDRIVE, &offsets).await?;
+            }
+            if count > 0 {
+                *summary.in_place.entry(partition.topic.clone()).or_default() += count;
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the inclusive ranges of the jobs that match, and their number.
     async fn select(
         &self,
-        pass: &mut Pass<'_>,
-        position: &mut Position,
-        record: &Record,
-    ) -> Result<Option<NewRecord>, ClientError> {
-        if position.contains(record.partition, record.offset) {
-            return Ok(None);
-        }
-        let offsets = record.offset..record.offset + 1;
-        let Some(letter) = Letter::parse(record).filter(|letter| letter.group == self.group) else {
-            position.add(record.partition, offsets);
-            return Ok(None);
-        };
-        if let Some(filter) = pass.filter
-            && !letter::matches(record, filter, &mut pass.decoder).await?
-        {
-            pass.summary.unmatched += 1;
-        } else if !letter.has_copy() {
-            pass.summary.without_copy += 1;
-        } else if !self.topics.contains(letter.topic) {
-            pass.summary.without_topic += 1;
-        } else if pass.is_duplicate(letter.fingerprint()) {
-            position.add(record.partition, offsets);
-        } else {
-            let has_partition = self.cluster.topic(letter.topic).await?.partition(letter.partition).is_some();
-            return Ok(Some(letter.into_job(has_partition)));
-        }
-        Ok(None)
-    }
-
-    /// Writes jobs, given with the offsets of their letters, and saves the position.
-    async fn deliver(
-        &self,
-        pass: &mut Pass<'_>,
-        position: &mut Position,
-        partition: i32,
-        jobs: Vec<(i64, NewRecord)>,
-    ) -> Result<(), ClientError> {
-        let mut count = |topic: &str| *pass.summary.sent.entry(topic.to_owned()).or_default() += 1;
-        let Some(producer) = pass.producer.as_ref().filter(|_| !jobs.is_empty()) else {
-            jobs.iter().for_each(|(_, job)| count(&job.topic));
-            return Ok(());
-        };
-        let mut planned = position.clone();
-        jobs.iter().for_each(|(offset, _)| planned.add(partition, *offset..offset + 1));
-        planned.check_room()?;
-        let mut deliveries = Vec::new();
-        for (offset, job) in jobs {
-            let topic = Arc::clone(&job.topic);
-            let delivery = producer.send(job).await;
-            let has_failed = delivery.is_err();
-            deliveries.push((offset, topic, delivery));
-            if has_failed {
-                break;
+        partition: &FailedPartition,
+        matcher: &mut Matcher<'_>,
+        summary: &mut Summary,
+    ) -> Result<(Vec<(i64, i64)>, u64), ClientError> {
+        let mut reader = FailedReader::new(Arc::clone(&self.cluster), &self.group, vec![partition.clone()]);
+        let mut offsets: Vec<(i64, i64)> = Vec::new();
+        let mut count = 0;
+        while !reader.is_done() {
+            for job in reader.next().await? {
+                if !matcher.matches(&job).await? {
+                    summary.unmatched += 1;
+                    continue;
+                }
+                count += 1;
+                match offsets.last_mut() {
+                    Some((_, last)) if *last + 1 == job.offset => *last = job.offset,
+                    _ => offsets.push((job.offset, job.offset)),
+                }
             }
         }
-        producer.flush().await;
-        let mut result = Ok(());
-        for (offset, topic, delivery) in deliveries {
-            match async { delivery?.wait().await }.await {
-                Ok(_) => {
-                    position.add(partition, offset..offset + 1);
-                    count(&topic);
-                }
-                Err(ClientError::Refused {
-                    code: code @ (ErrorCode::MessageTooLarge | ErrorCode::RecordListTooLarge),
-                    message,
-                    ..
-                }) => {
-                    let letters = &self.dead_letter_topic;
-                    let what = format!("the job for {topic} at offset {offset} of {letters}-{partition}");
-                    pass.too_large.get_or_insert(ClientError::Refused { code, message, what });
-                }
-                Err(error) => result = result.and(Err(error)),
-            }
-        }
-        settings::save(&self.cluster, &self.group, &position.to_text()?).await?;
-        result
+        Ok((offsets, count))
     }
-}
 
-impl Pass<'_> {
-    fn is_duplicate(&mut self, fingerprint: u64) -> bool {
-        let [latest, older] = &mut self.fingerprints;
-        if latest.len() >= FINGERPRINTS_MAX {
-            *older = std::mem::take(latest);
+    fn check_size(&self, count: u64, what: &str) -> Result<(), ClientError> {
+        let max = self.records_max;
+        if count > max {
+            let message = format!(
+                "{count} {what} are more than the {max} that can be read here; run `ottla share redrive`"
+            );
+            return Err(ClientError::Invalid(message));
         }
-        older.contains(&fingerprint) || !latest.insert(fingerprint)
-    }
-}
-
-impl Summary {
-    /// Returns a sentence for each kind of letter that is left.
-    #[must_use]
-    pub fn warnings(&self) -> Vec<String> {
-        let reasons = [
-            (
-                self.without_copy,
-                "no copy of the job. That needs the group's errors.deadletterqueue.copy.record.enable=true",
-            ),
-            (self.without_topic, "a topic that the group does not read"),
-        ];
-        let left = reasons.into_iter().filter(|(count, _)| *count > 0);
-        left.map(|(count, reason)| format!("Letters that cannot be sent back: {count} with {reason}."))
-            .collect()
+        Ok(())
     }
 }

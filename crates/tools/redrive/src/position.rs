@@ -23,9 +23,13 @@ pub(crate) struct Position {
 }
 
 impl Position {
+    pub(crate) fn empty(topic_id: Uuid) -> Self {
+        Self { topic_id, partitions: BTreeMap::new() }
+    }
+
     /// A position in another topic, or in a deleted one of the same name, counts as empty.
     pub(crate) fn parse(text: &str, topic_id: Uuid) -> Result<Self, ClientError> {
-        let mut position = Self { topic_id, partitions: BTreeMap::new() };
+        let mut position = Self::empty(topic_id);
         let mut words = text.split_whitespace();
         if words.next() != Some(&*topic_id.to_string()) {
             return Ok(position);
@@ -63,7 +67,7 @@ impl Position {
         self.text_within(TEXT_BYTES_MAX - RESERVE_BYTES).map(drop)
     }
 
-    fn text_within(&self, bytes_max: usize) -> Result<String, ClientError> {
+    pub(crate) fn text_within(&self, bytes_max: usize) -> Result<String, ClientError> {
         let mut text = self.topic_id.to_string();
         for (partition, ranges) in self.partitions.iter().filter(|(_, ranges)| !ranges.is_empty()) {
             _ = write!(text, " {partition}:{}", ranges.get(&0).unwrap_or(&0));
@@ -97,6 +101,18 @@ impl Position {
             offsets = offsets.start.min(start)..offsets.end.max(end);
         }
         ranges.insert(offsets.start, offsets.end);
+    }
+
+    pub(crate) fn merge(&mut self, other: &Self) {
+        for (partition, ranges) in &other.partitions {
+            ranges.iter().for_each(|(start, end)| self.add(*partition, *start..*end));
+        }
+    }
+
+    /// Returns the part that is in one partition.
+    pub(crate) fn only(&self, partition: i32) -> Self {
+        let ranges = self.partitions.get(&partition).map(|ranges| (partition, ranges.clone()));
+        Self { topic_id: self.topic_id, partitions: ranges.into_iter().collect() }
     }
 
     /// Adds the offsets before `log`, and removes those after it, which a restore would use again. Returns the first unfinished offset.

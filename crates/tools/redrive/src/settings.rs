@@ -14,8 +14,8 @@ const POSITION: &str = OTTLA_SHARE_REDRIVE_POSITION.name();
 const SPREAD_TIMEOUT: Duration = Duration::from_secs(3);
 const SPREAD_INTERVAL: Duration = Duration::from_millis(10);
 
-/// Returns the dead-letter topic, and the saved position.
-pub(crate) async fn read(cluster: &Cluster, group: &str) -> Result<(String, String), ClientError> {
+/// Returns the dead-letter topic if there is one, and the saved position.
+pub(crate) async fn read(cluster: &Cluster, group: &str) -> Result<(Option<String>, String), ClientError> {
     let resources = [Resource::new(ResourceKind::Group, group)];
     let mut settings = Vec::new();
     for (_, described) in
@@ -25,12 +25,13 @@ pub(crate) async fn read(cluster: &Cluster, group: &str) -> Result<(String, Stri
     }
     let value =
         |name: &str| settings.iter().find(|it| *it.name == *name)?.value.as_deref().map(str::to_owned);
-    let Some(topic) = value(TOPIC).filter(|topic| !topic.is_empty()) else {
-        return Err(ClientError::Invalid(format!(
-            "share group {group} has no dead-letter topic; its {TOPIC} is not set"
-        )));
-    };
-    Ok((topic, value(POSITION).unwrap_or_default()))
+    Ok((value(TOPIC).filter(|topic| !topic.is_empty()), value(POSITION).unwrap_or_default()))
+}
+
+pub(crate) fn no_topic(group: &str) -> ClientError {
+    ClientError::Invalid(format!(
+        "share group {group} has no dead-letter topic ({TOPIC}), and these brokers keep no list of failed jobs"
+    ))
 }
 
 /// Saves the position, and waits until the brokers have it. The next run may ask any of them.

@@ -1,11 +1,11 @@
-//! `ottla share redrive`: sends a share group's dead letters back.
+//! `ottla share redrive`: sends a share group's failed jobs back.
 
 use std::sync::Arc;
 
-use ::redrive::{Redrive, Summary, other_readers};
+use ::redrive::Redrive;
 use clap::Args;
 use client::text::plural;
-use plans::{Operation, Permission, Plan};
+use model::ErrorCode;
 use query::Filter;
 use serde_json::json;
 
@@ -15,7 +15,7 @@ use crate::ui::{Failure, Outcome, escape, print_stderr};
 #[derive(Args, Debug)]
 pub(crate) struct RedriveArgs {
     group: String,
-    /// Send only the letters that match, as in `ottla consume`; the others are left for a later run
+    /// Send only the jobs that match, as in `ottla consume --failed`; the others are left for a later run
     #[arg(long, value_name = "EXPRESSION", value_parser = Filter::parse)]
     filter: Option<Filter>,
     #[command(flatten)]
@@ -23,47 +23,58 @@ pub(crate) struct RedriveArgs {
 }
 
 pub(super) async fn run(session: &Session, args: &RedriveArgs) -> Result<Outcome, Failure> {
-    let (group, filter) = (&args.group, args.filter.as_ref());
+    let group = &args.group;
+    let filter = args.filter.as_ref();
     let redrive = Redrive::open(Arc::clone(&session.cluster), group).await?;
-    let mut summary = redrive.preview(filter).await?;
+    let mut summary = Box::pin(redrive.preview(filter)).await?;
     if let Some(message) = filter.and_then(Filter::unknown_field) {
         return Err(Failure::new("UNKNOWN_FIELD", message));
     }
-    // A letter that the filter cannot read is not lost: it is left for a later run.
-    for warning in summary.warnings().into_iter().chain(filter.and_then(Filter::omitted)) {
-        print_stderr(&format!("warning: {}", escape(&warning)));
-    }
     let mut outcome = Outcome::default();
-    if summary.sent.is_empty() {
-        outcome.note(&format!(
-            "no letter of {} is left to send back{}",
-            redrive.dead_letter_topic,
-            if summary.unmatched > 0 { " that matches" } else { "" }
-        ));
-        return Ok(outcome);
-    }
-    let readers = other_readers(&session.cluster, group, &summary).await?;
-    let mut plan = Plan::new(format!("send the dead letters of {group} back"));
-    // The group's settings record which letters were sent.
-    plan.require(&session.cluster, Permission::Group(Operation::AlterConfigs, group)).await;
-    for topic in summary.sent.keys() {
-        plan.require(&session.cluster, Permission::Topic(Operation::Write, topic)).await;
-    }
-    if !readers.is_empty() {
-        plan.destroys(format!("These groups would get the jobs again: {}.", readers.join(", ")));
-    }
-    let is_sent = session.approve(&plan)?;
-    if is_sent {
-        summary = Summary::default();
-        if let Err(error) = redrive.send(filter, &mut summary).await {
-            outcome.fail(error);
+    // A job that the filter cannot read is not lost: it is left for a later run.
+    let mut warnings: Vec<String> =
+        summary.warnings().into_iter().chain(filter.and_then(Filter::omitted)).collect();
+    if let Some(error) = summary.letters_error.clone() {
+        let message = format!(
+            "failed to read the dead letters, so jobs that the topics have lost are not sent back: {error}"
+        );
+        match error.code() {
+            Some(ErrorCode::GroupAuthorizationFailed | ErrorCode::TopicAuthorizationFailed) => {
+                warnings.push(message)
+            }
+            _ => outcome.fail(Failure { message, ..error.into() }),
         }
     }
-    for (topic, count) in &summary.sent {
-        let verb = if is_sent { "sent" } else { "would send" };
-        let jobs = plural(usize::try_from(*count).unwrap_or(usize::MAX), "job");
-        let item = json!({ "group": group, "topic": topic, "jobs": count, "sent": is_sent, "other_groups": readers });
-        outcome.done(&format!("{verb} {jobs} back to {topic}"), item);
+    warnings.iter().for_each(|warning| print_stderr(&format!("warning: {}", escape(warning))));
+    if let Some(reason) = summary.reason_for_none() {
+        outcome.note(&reason);
+        return Ok(outcome);
+    }
+    let (plan, readers) = Box::pin(redrive.plan(&summary)).await?;
+    let is_sent = session.approve(&plan)?;
+    if is_sent {
+        let letters = std::mem::take(&mut summary).letters;
+        match Box::pin(redrive.send(filter, letters.as_ref(), &mut summary)).await {
+            Ok(()) if summary.jobs().is_empty() && summary.left == 0 => {
+                outcome.note("Another redrive has already sent the jobs back.")
+            }
+            Ok(()) => {}
+            Err(error) => outcome.fail(error),
+        }
+    }
+    let verb = if is_sent { "sent" } else { "would send" };
+    for (counts, is_in_place) in [(&summary.in_place, true), (&summary.written, false)] {
+        let way =
+            if is_in_place { "in place, for this group only" } else { "as new records, from dead letters" };
+        let readers = if is_in_place { &[][..] } else { &readers };
+        for (topic, count) in counts {
+            let jobs = plural(usize::try_from(*count).unwrap_or(usize::MAX), "job");
+            let item = json!({ "group": group, "topic": topic, "jobs": count, "sent": is_sent, "in_place": is_in_place, "other_groups": readers });
+            outcome.done(&format!("{verb} {jobs} back to {topic} {way}"), item);
+        }
+    }
+    if summary.left > 0 {
+        outcome.note(&format!("Failed jobs that still wait: {}.", summary.left));
     }
     Ok(outcome)
 }

@@ -27,7 +27,7 @@ use crate::interrupt::Interrupts;
 use crate::load;
 use crate::ui::{Column, Failure, Outcome, Output, col};
 use crate::unavailable::failures;
-use crate::words::{count, parse_partitions};
+use crate::words::{count, parse_partitions, records};
 pub(crate) use args::CopyArgs;
 use plan::CopyPlan;
 use rest::Tally;
@@ -105,7 +105,7 @@ fn report(session: &Session, tally: Tally, obstacles: Vec<Failure>, line: &str, 
     }
     let duplicates = tally.unknown + tally.after_gap;
     if duplicates > 0 {
-        outcome.note(&format!("that may duplicate up to {}", load::records(duplicates)));
+        outcome.note(&format!("that may duplicate up to {}", records(duplicates)));
     }
     item["resume"] = rest.into();
     item["duplicates_max"] = duplicates.into();

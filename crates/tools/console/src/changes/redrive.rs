@@ -1,20 +1,25 @@
-//! Sends a share group's dead letters back. Only the letters that the preview has seen are sent; later ones stay.
+//! Sends a share group's failed jobs back. Only the dead letters that the preview has seen are written again, because that affects other groups.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use ::redrive::{Redrive, Summary, other_readers};
+use ::redrive::{LetterBounds, Redrive, Summary};
+use axum::http::StatusCode;
 use query::Filter;
 use serde::Deserialize;
-use serde_json::json;
+use serde_json::{Value, json};
+use supervisor::Task;
+use tokio::sync::Semaphore;
 
-use super::preview::{Preview, applied, outdated};
+use super::preview::{Preview, applied};
 use crate::answer::{Failure, Page};
 use crate::missing::Missing;
 use crate::user::User;
 
-/// More offsets of the dead-letter topic take too long for a request.
-const OFFSETS_MAX: i64 = 20_000;
+/// Reading more jobs or letters takes too long for a request.
+const RECORDS_MAX: u64 = 20_000;
+/// Bounds the redrives that continue after their requests were cancelled.
+static RUNS: Semaphore = Semaphore::const_new(4);
 
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -26,34 +31,37 @@ pub(super) struct Form {
 #[serde(deny_unknown_fields)]
 pub(super) struct Plan {
     filter: Option<String>,
-    dead_letter_topic: String,
+    /// `None` if no job is written again.
+    dead_letter_topic: Option<String>,
     /// By partition of the dead-letter topic.
     ends: BTreeMap<i32, i64>,
 }
 
 pub(super) async fn preview(user: &User, group: &str, form: Form) -> Result<Page, Failure> {
     let filter = parse(form.filter.as_deref())?;
-    let redrive = Redrive::open(Arc::new(user.dedicated_client()), group).await?;
-    let mut preview = Preview::default();
-    let mut summary = Summary::default();
-    match too_many(&redrive) {
-        None => summary = redrive.preview(filter.as_ref()).await?,
-        obstacle => preview.block(obstacle),
-    }
-    let reasons: String = summary.warnings().iter().flat_map(|warning| [" ", warning]).collect();
-    preview.block(summary.sent.is_empty().then(|| format!("No dead letter is left to send back.{reasons}")));
-    preview.warnings = summary.warnings();
-    preview.warnings.extend(filter.as_ref().and_then(Filter::omitted));
+    let redrive = open(user, group).await?;
+    let summary = Box::pin(redrive.preview(filter.as_ref())).await?;
+    let (plan, readers) = Box::pin(redrive.plan(&summary)).await?;
+    let mut warnings = summary.warnings();
+    warnings.extend(filter.as_ref().and_then(Filter::omitted));
+    warnings.extend(
+        summary
+            .letters_error
+            .iter()
+            .map(|error| format!("Jobs that the topics have lost are not sent back: {error}.")),
+    );
+    let mut preview = Preview::of(plan, group);
     preview.block(filter.as_ref().and_then(Filter::unknown_field));
-    let readers = other_readers(&user.cluster, group, &summary).await?;
-    if !readers.is_empty() {
-        preview.warnings.push(format!("These groups would get the jobs again: {}.", readers.join(", ")));
-        preview.confirm = Some(group.to_owned());
-    }
-    let ends: BTreeMap<i32, i64> =
-        redrive.ranges.iter().map(|(partition, range)| (*partition, range.end)).collect();
-    let plan = json!({ "filter": form.filter, "dead_letter_topic": redrive.dead_letter_topic, "ends": ends });
-    let body = json!({ "group": group, "jobs": summary.sent, "unmatched": summary.unmatched, "other_groups": readers });
+    preview.block(summary.reason_for_none().map(|reason| [&[reason], &warnings[..]].concat().join(" ")));
+    preview.warnings.extend(warnings);
+    let letters = summary.letters.as_ref();
+    let plan = json!({
+        "filter": form.filter,
+        "dead_letter_topic": letters.map(|it| &it.topic),
+        "ends": letters.map_or_default(|it| it.ends.clone()),
+    });
+    let mut body = to_json(group, &summary);
+    body["other_groups"] = readers.into();
     let mut command = user.ottla_command("share redrive");
     if let Some(filter) = &form.filter {
         command = command.with(&model::shell::option("--filter", filter));
@@ -63,33 +71,39 @@ pub(super) async fn preview(user: &User, group: &str, form: Form) -> Result<Page
 
 pub(super) async fn apply(user: &User, group: &str, plan: Plan) -> Result<Page, Failure> {
     let filter = parse(plan.filter.as_deref())?;
-    let mut redrive = Redrive::open(Arc::new(user.dedicated_client()), group).await?;
-    if redrive.dead_letter_topic != plan.dead_letter_topic {
-        return Err(outdated("the group has another dead-letter topic than in the preview"));
-    }
-    for (partition, range) in &mut redrive.ranges {
-        range.end = range.end.min(plan.ends.get(partition).copied().unwrap_or(0));
-    }
-    if let Some(reason) = too_many(&redrive) {
-        return Err(Failure::bad(reason));
-    }
-    let (mut summary, mut failures) = (Summary::default(), Missing::default());
-    match redrive.send(filter.as_ref(), &mut summary).await {
-        Err(error) if summary.sent.is_empty() => {
-            return Err(Failure::about("failed to send the letters back", error));
+    let letters = plan.dead_letter_topic.map(|topic| LetterBounds { topic, ends: plan.ends });
+    let redrive = open(user, group).await?;
+    let permit = RUNS.acquire().await;
+    // A reload cancels the request. That must not leave a transaction open, which would block the topic's readers.
+    let run = Task::isolated("console-redrive").spawn(async move {
+        let _permit = permit;
+        let mut summary = Summary::default();
+        let result = Box::pin(redrive.send(filter.as_ref(), letters.as_ref(), &mut summary)).await;
+        (summary, result)
+    });
+    let failed = |_| Failure::new(StatusCode::INTERNAL_SERVER_ERROR, "internal error in the redrive");
+    let (summary, result) = run.await.map_err(failed)?;
+    let mut failures = Missing::default();
+    match result {
+        Err(error) if summary.jobs().is_empty() => {
+            return Err(Failure::about("failed to send the jobs back", error));
         }
-        Err(error) => failures.add("the other letters", error),
+        Err(error) => failures.add("the other jobs", error),
         Ok(()) => {}
     }
-    Ok(applied(json!({ "group": group, "jobs": summary.sent }), failures))
+    let mut body = to_json(group, &summary);
+    body["left"] = summary.left.into();
+    Ok(applied(body, failures))
+}
+
+async fn open(user: &User, group: &str) -> Result<Redrive, Failure> {
+    Ok(Redrive::open(Arc::new(user.dedicated_client()), group).await?.reading_at_most(RECORDS_MAX))
+}
+
+fn to_json(group: &str, summary: &Summary) -> Value {
+    json!({ "group": group, "jobs": summary.jobs(), "written": summary.written, "unmatched": summary.unmatched })
 }
 
 fn parse(filter: Option<&str>) -> Result<Option<Filter>, Failure> {
     filter.map(Filter::parse).transpose().map_err(|error| Failure::bad(format!("filter: {error}")))
-}
-
-fn too_many(redrive: &Redrive) -> Option<String> {
-    let offsets: i64 =
-        redrive.ranges.values().map(|range| range.end.saturating_sub(range.start).max(0)).sum();
-    (offsets > OFFSETS_MAX).then(|| format!("The console looks at {OFFSETS_MAX} letters at most, and there are {offsets}. Run `ottla share redrive`."))
 }

@@ -1,12 +1,15 @@
 //! The share groups page. Members of a share group take records from a common queue.
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use futures_util::future::join_all;
 use health::evidence::{Brokers, Jobs};
 use model::BrokerId;
 use protocol::messages::describe_share_group_offsets::DescribeShareGroupOffsetsResponseGroup;
 use protocol::messages::share_group_describe::{DescribedGroup, Member, ShareGroupDescribeRequest};
+use redrive::{FailedJobs, Redrive};
 use serde_json::{Value, json};
 
 use crate::answer::{Failure, Page};
@@ -18,6 +21,8 @@ use crate::user::User;
 
 /// The number of groups whose jobs are requested at a time.
 const GROUPS_AT_ONCE: usize = 8;
+/// The most ranges of failed jobs on a page.
+const RANGES_MAX: usize = 1_000;
 
 pub(crate) async fn page(user: &User) -> Result<Page, Failure> {
     let mut missing = Missing::default();
@@ -45,6 +50,30 @@ pub(crate) async fn page(user: &User) -> Result<Page, Failure> {
     let rows = described.map(|group| to_json(&group, positions.get(&*group.group_id).copied()));
     let body = json!({ "share_groups": rows.collect::<Value>() });
     Ok(Page::new(body, user.ottla_command("share describe"), missing))
+}
+
+/// Lists the offsets of a group's failed jobs, the latest failures first.
+pub(crate) async fn failed_jobs(user: &User, group: &str) -> Result<Page, Failure> {
+    let redrive = Redrive::open(Arc::new(user.dedicated_client()), group).await?;
+    let failed = redrive.failed_jobs().await?;
+    let partitions = failed.as_ref().map_or_default(|failed| &failed.partitions[..]);
+    let mut ranges: Vec<_> =
+        partitions.iter().flat_map(|it| it.ranges.iter().map(move |range| (it, range))).collect();
+    ranges.sort_by_key(|(_, range)| Reverse(range.failed_at_ms));
+    let rows = ranges.iter().take(RANGES_MAX).map(|(partition, range)| {
+        let mut row = json!(range);
+        row["topic"] = partition.topic.as_str().into();
+        row["partition"] = partition.partition.into();
+        row["is_deleted"] = (range.last_offset < partition.log_start_offset).into();
+        row
+    });
+    let body = json!({
+        "id": group,
+        "failed": failed.as_ref().map(FailedJobs::waiting),
+        "ranges": rows.collect::<Value>(),
+        "omitted_ranges": ranges.len().saturating_sub(RANGES_MAX),
+    });
+    Ok(Page::new(body, user.ottla_command("share describe").argument(group), Missing::default()))
 }
 
 /// Returns the jobs of each group, in order. A broker that has failed is not asked again.

@@ -20,7 +20,7 @@ import { tables } from '/assets/pages/tables.js';
 import { overview } from '/assets/pages/overview.js';
 import { produce } from '/assets/pages/produce.js';
 import { schemaById, subject, subjects, topicSchemas } from '/assets/pages/schemas.js';
-import { shareGroups } from '/assets/pages/share.js';
+import { failedJobs, shareGroups } from '/assets/pages/share.js';
 import { teams } from '/assets/pages/teams.js';
 import { topic, topicConfigs, topicGroups, topics } from '/assets/pages/topics.js';
 import { transactions } from '/assets/pages/transactions.js';
@@ -49,6 +49,7 @@ const PAGES = [
   ['groups', groups],
   ['groups/*', group],
   ['share-groups', shareGroups],
+  ['share-groups/*', failedJobs],
   ['clients', clients],
   ['transactions', transactions],
   ['brokers', brokers],

@@ -1,7 +1,6 @@
 //! `--format`: formats records with percent placeholders in the style of kcat.
 
 use std::io::IsTerminal as _;
-use std::sync::LazyLock;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -13,10 +12,12 @@ use crate::decoding::Row;
 use crate::ui::{escape, is_harmless};
 use crate::words::iso;
 
-static IS_TERMINAL: LazyLock<bool> = LazyLock::new(|| std::io::stdout().is_terminal());
-
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Format(Vec<Part>);
+pub(crate) struct Format {
+    parts: Vec<Part>,
+    /// Whether the output goes to a terminal, for which control characters are escaped.
+    is_terminal: bool,
+}
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Part {
@@ -50,13 +51,27 @@ enum Encoding {
 }
 
 impl Format {
+    fn new(parts: Vec<Part>) -> Self {
+        Self { parts, is_terminal: std::io::stdout().is_terminal() }
+    }
+
+    /// Returns the format for output that does not go to stdout.
+    pub(crate) fn unescaped(self) -> Self {
+        Self { is_terminal: false, ..self }
+    }
+
+    /// Returns the format that adds no newline to the value.
+    pub(crate) fn bare_value() -> Self {
+        Self::new(vec![Part::Content])
+    }
+
     pub(crate) fn json() -> Self {
-        Self(vec![Part::Json, Part::Text("\n".to_owned())])
+        Self::new(vec![Part::Json, Part::Text("\n".to_owned())])
     }
 
     /// Returns the default format.
     pub(crate) fn values() -> Self {
-        Self(vec![Part::Content, Part::Text("\n".to_owned())])
+        Self::new(vec![Part::Content, Part::Text("\n".to_owned())])
     }
 
     pub(crate) fn wide() -> Self {
@@ -65,7 +80,7 @@ impl Format {
         let position =
             [Part::Topic, text("-"), Part::Partition, text("@"), Part::Offset, text("  "), Part::Time];
         let content = [text("  "), bytes(true), text("  "), bytes(false), Part::WideHeaders, text("\n")];
-        Self(position.into_iter().chain(content).collect())
+        Self::new(position.into_iter().chain(content).collect())
     }
 
     pub(crate) fn parse(text: &str) -> Result<Self, String> {
@@ -119,14 +134,15 @@ impl Format {
         if !plain.is_empty() {
             parts.push(Part::Text(plain));
         }
-        Ok(Self(parts))
+        Ok(Self::new(parts))
     }
 
     pub(crate) fn write(&self, row: &Row, out: &mut Vec<u8>) {
+        let is_terminal = self.is_terminal;
         let record = row.stored.as_deref().unwrap_or(&row.record);
         // Lengths are those of the stored bytes, and a length-prefixed export needs the bytes to match.
-        let has_length = self.0.iter().any(|part| matches!(part, Part::Length { .. }));
-        for part in &self.0 {
+        let has_length = self.parts.iter().any(|part| matches!(part, Part::Length { .. }));
+        for part in &self.parts {
             match part {
                 Part::Text(text) => out.extend_from_slice(text.as_bytes()),
                 Part::Topic => out.extend_from_slice(record.topic.as_bytes()),
@@ -134,34 +150,36 @@ impl Format {
                 Part::Offset => out.extend_from_slice(record.offset.to_string().as_bytes()),
                 Part::Timestamp => out.extend_from_slice(record.timestamp.to_string().as_bytes()),
                 Part::Time => out.extend_from_slice(iso(record.timestamp).as_bytes()),
-                Part::Headers => write_headers(record, out),
+                Part::Headers => write_headers(record, is_terminal, out),
                 Part::WideHeaders if record.headers.is_empty() => {}
                 Part::WideHeaders => {
                     out.extend_from_slice(b"  [");
-                    write_headers(record, out);
+                    write_headers(record, is_terminal, out);
                     out.push(b']');
                 }
                 Part::Content if row.is_internal => {
                     for (start, json) in [("{\"key\":", &row.record.key), (",\"value\":", &row.record.value)]
                     {
                         out.extend_from_slice(start.as_bytes());
-                        write_json_text(json.as_deref().unwrap_or(b"null"), *IS_TERMINAL, out);
+                        write_json_text(json.as_deref().unwrap_or(b"null"), is_terminal, out);
                     }
                     out.push(b'}');
                 }
-                Part::Content => write_bytes(row.record.value.as_ref(), Encoding::Plain, out),
+                Part::Content => write_bytes(row.record.value.as_ref(), Encoding::Plain, is_terminal, out),
                 Part::Length { is_key } => {
                     let length = bytes_of(record, *is_key).map_or(-1, |bytes| bytes.len() as i64);
                     out.extend_from_slice(length.to_string().as_bytes());
                 }
                 Part::Bytes { is_key, encoding: Encoding::Plain } if !has_length => {
-                    write_bytes(bytes_of(&row.record, *is_key), Encoding::Plain, out);
+                    write_bytes(bytes_of(&row.record, *is_key), Encoding::Plain, is_terminal, out);
                 }
-                Part::Bytes { is_key, encoding } => write_bytes(bytes_of(record, *is_key), *encoding, out),
+                Part::Bytes { is_key, encoding } => {
+                    write_bytes(bytes_of(record, *is_key), *encoding, is_terminal, out)
+                }
                 Part::Json => {
                     let start = out.len();
                     write_json(record, &row.record, out);
-                    if *IS_TERMINAL {
+                    if is_terminal {
                         let json = out.split_off(start);
                         write_json_text(&json, true, out);
                     }
@@ -187,10 +205,10 @@ fn bytes_of(record: &Record, is_key: bool) -> Option<&Bytes> {
     if is_key { record.key.as_ref() } else { record.value.as_ref() }
 }
 
-fn write_bytes(bytes: Option<&Bytes>, encoding: Encoding, out: &mut Vec<u8>) {
+fn write_bytes(bytes: Option<&Bytes>, encoding: Encoding, is_terminal: bool, out: &mut Vec<u8>) {
     let bytes = bytes.map_or_default(|bytes| &**bytes);
     match encoding {
-        Encoding::Plain if *IS_TERMINAL => {
+        Encoding::Plain if is_terminal => {
             let text = String::from_utf8_lossy(bytes);
             let lines = text.split('\n').map(escape);
             out.extend_from_slice(lines.collect::<Vec<_>>().join("\n").as_bytes());
@@ -217,7 +235,7 @@ fn write_json_text(json: &[u8], is_terminal: bool, out: &mut Vec<u8>) {
     }
 }
 
-fn write_headers(record: &Record, out: &mut Vec<u8>) {
+fn write_headers(record: &Record, is_terminal: bool, out: &mut Vec<u8>) {
     let start = out.len();
     for (at, (name, value)) in record.headers.iter().enumerate() {
         if at > 0 {
@@ -227,7 +245,7 @@ fn write_headers(record: &Record, out: &mut Vec<u8>) {
         out.push(b'=');
         out.extend_from_slice(value.as_deref().unwrap_or_default());
     }
-    if *IS_TERMINAL {
+    if is_terminal {
         let headers = out.split_off(start);
         out.extend_from_slice(escape(&String::from_utf8_lossy(&headers)).as_bytes());
     }

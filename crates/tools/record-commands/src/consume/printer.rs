@@ -57,16 +57,31 @@ impl Printer<'_> {
                 };
                 note(&row.record, fate);
             }
-            if let Some(omitted) = self.filter.filter(|_| self.reports_omission).and_then(Filter::omitted) {
-                self.reports_omission = false;
-                unreadable(omitted).print_stderr();
-            }
+            self.report_omission();
             if !self.write(out).await? {
                 return Ok(false);
             }
         }
         records.for_each(|record| note(&record, Fate::Unread));
         Ok(true)
+    }
+
+    /// Formats a record instead of printing it. Returns `None` if it does not match.
+    pub(super) async fn format_one(&mut self, record: Record) -> Option<Vec<u8>> {
+        let row = self.schemas.decode(&mut vec![record].into_iter()).await.pop();
+        let row = row.filter(|row| self.matches(row));
+        self.report_omission();
+        let mut out = Vec::new();
+        self.format.write(&row?, &mut out);
+        self.left -= 1;
+        Some(out)
+    }
+
+    fn report_omission(&mut self) {
+        if let Some(omitted) = self.filter.filter(|_| self.reports_omission).and_then(Filter::omitted) {
+            self.reports_omission = false;
+            unreadable(omitted).print_stderr();
+        }
     }
 
     /// Prints records that are already formatted.

@@ -3,16 +3,13 @@
 //! Every delivery counts towards a record's limit, after which the record is archived. A record that is released would
 //! be delivered to this member again at once, so such records are held, and released together at the end.
 
-use std::collections::HashMap;
 use std::sync::Arc;
-use std::time::Duration;
 
 use clap::{Args, ValueEnum};
-use client::admin::shares;
 use client::share::Acknowledgement;
 use client::{Cluster, Record, ShareConsumer};
-use tokio::time::Instant;
 
+use super::drain::Drain;
 use super::printer::{Fate, Printer};
 use super::stdout::stdout_pipe;
 use super::topics::Layout;
@@ -23,8 +20,6 @@ const RECORDS_MAX: u64 = 500;
 /// A pipe starts with one record, and gets this many times more with each fetch. If its reader wants only a few, the others
 /// would each lose a delivery attempt.
 const PIPE_GROWTH: u64 = 4;
-/// Time limit for a request of the group's lag, which waits for offline partitions.
-const LAG_TIMEOUT: Duration = Duration::from_secs(1);
 
 #[derive(Args, Debug)]
 pub(super) struct QueueArgs {
@@ -34,6 +29,10 @@ pub(super) struct QueueArgs {
     /// How to acknowledge printed records [default: accept]
     #[arg(long, value_enum, value_name = "TYPE", requires = "share_group")]
     ack: Option<Ack>,
+    /// Run this shell command for each record, with the record on its stdin. Exit code 0 accepts the record, 65 rejects it, and
+    /// any other releases it
+    #[arg(long, value_name = "COMMAND", requires = "share_group", conflicts_with = "ack")]
+    pub(super) exec: Option<String>,
     /// How to acknowledge records that do not match --filter
     #[arg(long, value_enum, value_name = "TYPE", requires_all = ["share_group", "filter"])]
     unmatched: Option<Ack>,
@@ -54,6 +53,9 @@ impl QueueArgs {
     pub(super) fn check(&self, has_filter: bool, follows: bool) -> Result<(), Failure> {
         let message = match self.share_group {
             None => return Ok(()),
+            _ if self.exec.as_ref().is_some_and(|command| command.trim().is_empty()) => {
+                "the command of --exec is empty, so it would accept every record"
+            }
             _ if has_filter && self.unmatched.is_none() => {
                 "--filter with --share-group needs --unmatched accept, release or reject, because records that do not \
                  match are delivered too"
@@ -70,7 +72,6 @@ impl QueueArgs {
 
 pub(super) struct Queue {
     pub(super) consumer: ShareConsumer,
-    cluster: Arc<Cluster>,
     group: String,
     printed: Ack,
     unmatched: Ack,
@@ -81,19 +82,13 @@ pub(super) struct Queue {
     /// Number of records to release at the end.
     held: u64,
     has_acquired: bool,
-    /// When a record or a partition was last received.
-    active_at: Instant,
-    assigned: usize,
-    /// The group's unfinished records, according to the last check.
-    lag: Option<u64>,
-    is_drained: bool,
+    drain: Drain,
 }
 
 impl Queue {
     pub(super) fn join(cluster: &Arc<Cluster>, group: &str, args: &QueueArgs, layout: &Layout) -> Self {
         Self {
             consumer: ShareConsumer::join(Arc::clone(cluster), group, layout.subscription()),
-            cluster: Arc::clone(cluster),
             group: group.to_owned(),
             printed: args.ack.unwrap_or(Ack::Accept),
             unmatched: args.unmatched.unwrap_or(Ack::Release),
@@ -101,10 +96,7 @@ impl Queue {
             records_max: if stdout_pipe().is_some() { 1 } else { RECORDS_MAX },
             held: 0,
             has_acquired: false,
-            active_at: Instant::now(),
-            assigned: 0,
-            lag: None,
-            is_drained: false,
+            drain: Drain::new(cluster, group),
         }
     }
 
@@ -122,45 +114,14 @@ impl Queue {
         Ok(records)
     }
 
-    /// Decides whether the queue has anything more for this member, after a fetch without records. If the lag does not
-    /// prove that it is empty, the member waits for a tenth of the request timeout.
+    /// Decides whether the queue has anything more for this member, after a fetch without records.
     pub(super) async fn check_drained(&mut self, layout: &Layout) -> Result<(), Failure> {
-        let assigned = self.consumer.assigned().count();
-        if std::mem::replace(&mut self.assigned, assigned) != assigned {
-            self.active_at = Instant::now();
-        }
-        let (idle, timeout) = (self.active_at.elapsed(), self.cluster.options().request_timeout);
-        self.lag = self.lag(layout).await;
-        self.is_drained = self.lag.is_some_and(|lag| lag <= self.held)
-            || (assigned > 0 && idle >= timeout / 10 && !self.consumer.is_recovering());
-        if assigned == 0 && idle >= timeout {
-            let message = format!("share group {} assigned no partitions within {timeout:?}", self.group);
-            return Err(Failure::new("TIMED_OUT", message)
-                .with_hint("ottla share describe shows the group's members"));
-        }
-        Ok(())
-    }
-
-    /// Returns the lag of the selected partitions, if the cluster reports it for all of them.
-    async fn lag(&self, layout: &Layout) -> Option<u64> {
-        let topics = tokio::time::timeout(LAG_TIMEOUT, shares::offsets(&self.cluster, &self.group))
-            .await
-            .ok()?
-            .ok()?;
-        let mut lags = HashMap::new();
-        for topic in &topics {
-            let known = topic.partitions.iter().filter(|partition| partition.error_code == 0);
-            lags.extend(
-                known.map(|partition| ((&*topic.topic_name, partition.partition_index), partition.lag)),
-            );
-        }
-        let add = |sum: u64, key| sum.checked_add(u64::try_from(*lags.get(&key)?).ok()?);
-        layout.partitions().try_fold(0, add)
+        Box::pin(self.drain.check(&self.consumer, layout, self.held)).await
     }
 
     /// Returns whether to stop without `--follow`. Held records must be released before their locks expire.
     pub(super) fn is_done(&self) -> bool {
-        self.is_drained || self.are_locks_expiring()
+        self.drain.is_drained || self.are_locks_expiring()
     }
 
     fn are_locks_expiring(&self) -> bool {
@@ -184,6 +145,10 @@ impl Queue {
         self.consumer.renewing(Box::pin(printer.print(records, &mut note))).await
     }
 
+    pub(super) fn note_unmatched(&mut self, record: &Record) {
+        self.noted.push((Arc::clone(&record.topic), record.partition, record.offset, self.unmatched));
+    }
+
     /// Acknowledges the noted records, now that they have been written.
     pub(super) async fn confirm(&mut self) -> Result<(), Failure> {
         for (topic, partition, offset, ack) in self.noted.drain(..) {
@@ -194,9 +159,9 @@ impl Queue {
             }
         }
         let committed = self.consumer.commit().await;
-        self.active_at = Instant::now();
+        self.drain.note_activity();
         committed.map_err(|error| {
-            let message = format!("failed to acknowledge records that were printed: {error}");
+            let message = format!("failed to acknowledge records that were processed: {error}");
             Failure { message, ..error.into() }.with_hint("they may be delivered again")
         })
     }
@@ -208,11 +173,11 @@ impl Queue {
             warnings
                 .push(format!("records released: {}; each has used one of its delivery attempts", self.held));
         }
-        match self.lag.map(|lag| lag.saturating_sub(self.held)) {
-            _ if !self.is_drained && self.are_locks_expiring() => {
+        match self.drain.lag.map(|lag| lag.saturating_sub(self.held)) {
+            _ if !self.drain.is_drained && self.are_locks_expiring() => {
                 warnings.push("stopped early, before the locks of the released records expired".to_owned());
             }
-            _ if !self.is_drained => {}
+            _ if !self.drain.is_drained => {}
             Some(left @ 1..) => warnings.push(format!(
                 "records left in the queue: {left}; they belong to other members, wait for a retry, or are beyond the in-flight window"
             )),

@@ -1,15 +1,16 @@
-//! The record source of `ottla consume`: partitions, a consumer group or a share group.
+//! The record source of `ottla consume`: partitions, a consumer group, a share group or its failed jobs.
 
 use std::sync::Arc;
 use std::time::Duration;
 
-use client::admin::groups;
 use client::admin::offsets::OffsetSpec;
+use client::admin::{groups, shares};
 use client::{
     Cluster, GroupConsumer, GroupOptions, ReaderOptions, Record, Seek, Subscription, Unavailable, now_ms,
 };
 use model::ErrorCode;
 use query::Filter;
+use redrive::{FailedJobs, FailedReader};
 use tokio::time::Instant;
 
 use super::ConsumeArgs;
@@ -52,6 +53,7 @@ enum Kind {
         later_start: OffsetSpec,
     },
     Queue(Box<Queue>),
+    Failed(Box<FailedReader>),
 }
 
 impl Source {
@@ -75,13 +77,15 @@ impl Source {
         let options =
             ReaderOptions { committed_only: !args.isolation.uncommitted, ..ReaderOptions::default() };
         let bounds = args.filter.as_ref().map_or_default(Filter::bounds);
-        let is_bounded = !args.follow && args.queue.share_group.is_none();
+        let is_bounded = !args.follow && args.queue.share_group.is_none() && args.failed.is_none();
         let partitions = layout.partitions().filter(|(_, index)| is_bounded && bounds.has_partition(*index));
         let end = if let Some(Position::Offset(offset)) = args.to { offset } else { i64::MAX };
         let hidden = Box::pin(args.isolation.hidden(cluster, partitions, end.min(bounds.offsets.end))).await;
         let mut failed = Vec::new();
         let kind = if let Some(group) = &args.queue.share_group {
             Kind::Queue(Box::new(Queue::join(cluster, group, &args.queue, &layout)))
+        } else if let Some(group) = &args.failed {
+            Box::pin(read_failed(cluster, group, &layout, &mut warnings)).await?
         } else if let Some(group) = args.group.as_ref().filter(|_| args.common.dry_run) {
             Box::pin(read_after_offsets(cluster, args, group, &layout, options)).await?
         } else if let Some(group) = &args.group {
@@ -152,6 +156,7 @@ impl Source {
                 }
                 (records, Vec::new())
             }
+            Kind::Failed(reader) => (Box::pin(reader.next()).await?, Vec::new()),
         };
         for truncation in truncations {
             let offset = truncation.offsets.start;
@@ -165,6 +170,7 @@ impl Source {
             Kind::Partitions(partitions) => partitions.reader.is_done(),
             Kind::Group { consumer, .. } => consumer.is_done(),
             Kind::Queue(queue) => queue.is_done(),
+            Kind::Failed(reader) => reader.is_done(),
         }
     }
 
@@ -173,6 +179,7 @@ impl Source {
             Kind::Partitions(partitions) => partitions.reader.unavailable().collect(),
             Kind::Group { consumer, .. } => consumer.unavailable().collect(),
             Kind::Queue(queue) => queue.consumer.unavailable().collect(),
+            Kind::Failed(_) => Vec::new(),
         }
     }
 
@@ -186,6 +193,7 @@ impl Source {
                 consumer.resubscribe(Subscription::Named(layout.subscription()), Some(*later_start));
             }
             Kind::Queue(queue) => queue.consumer.resubscribe(layout.subscription()),
+            Kind::Failed(_) => {}
         }
         self.layout = layout;
     }
@@ -246,15 +254,22 @@ impl Source {
         printer.print(records, &mut note).await
     }
 
+    pub(super) fn queue(&mut self) -> Option<&mut Queue> {
+        match &mut self.kind {
+            Kind::Queue(queue) => Some(queue),
+            _ => None,
+        }
+    }
+
     /// Returns whether printing a record takes it from a group.
     pub(super) fn is_member(&self) -> bool {
-        !matches!(self.kind, Kind::Partitions(_))
+        matches!(self.kind, Kind::Group { .. } | Kind::Queue(_))
     }
 
     /// Returns whether the noted records must be confirmed before the next ones are read.
     pub(super) fn awaits_confirmation(&self) -> bool {
         match &self.kind {
-            Kind::Partitions(_) => false,
+            Kind::Partitions(_) | Kind::Failed(_) => false,
             Kind::Group { consumer, .. } => consumer.is_about_to_rejoin(),
             Kind::Queue(_) => true,
         }
@@ -275,7 +290,7 @@ impl Source {
     /// group to read again.
     pub(super) async fn confirm(&mut self) {
         match &mut self.kind {
-            Kind::Partitions(_) => {}
+            Kind::Partitions(_) | Kind::Failed(_) => {}
             Kind::Group { consumer, .. } => consumer.mark_done(),
             Kind::Queue(queue) => match queue.confirm().await {
                 Ok(()) => {}
@@ -291,7 +306,7 @@ impl Source {
     /// Commits what was confirmed, releases the rest, and leaves the group. Returns all failures.
     pub(super) async fn close(mut self) -> Vec<Failure> {
         let closed = match self.kind {
-            Kind::Partitions(_) => Ok(()),
+            Kind::Partitions(_) | Kind::Failed(_) => Ok(()),
             Kind::Group { consumer, .. } => consumer.leave().await,
             Kind::Queue(queue) => {
                 queue.warnings().iter().for_each(|warning| warn(self.is_quiet, warning));
@@ -356,6 +371,28 @@ async fn read_after_offsets(
     Ok(Kind::Partitions(Box::new(partitions)))
 }
 
+async fn read_failed(
+    cluster: &Arc<Cluster>,
+    group: &str,
+    layout: &Layout,
+    warnings: &mut Vec<String>,
+) -> Result<Kind, Failure> {
+    // The leaders have an empty list for a group that does not exist.
+    shares::describe(cluster, group).await?;
+    let partitions: Vec<_> = layout.partitions().map(|(topic, index)| (topic.to_owned(), index)).collect();
+    let failed = FailedJobs::list(cluster, group, &partitions).await.map_err(|error| match error.code() {
+        Some(ErrorCode::UnsupportedVersion) => Failure::from(error)
+            .with_hint("these brokers keep no list of failed jobs; read the group's dead-letter topic"),
+        _ => error.into(),
+    })?;
+    let deleted: u64 = failed.partitions.iter().map(|partition| partition.counts.deleted).sum();
+    if deleted > 0 {
+        warnings
+            .push(format!("warning: failed jobs that were deleted, and may have dead letters: {deleted}"));
+    }
+    Ok(Kind::Failed(Box::new(FailedReader::new(Arc::clone(cluster), group, failed.partitions))))
+}
+
 fn join_group(
     cluster: &Arc<Cluster>,
     args: &ConsumeArgs,
@@ -373,7 +410,7 @@ fn join_group(
     Ok(Kind::Group { consumer, later_start })
 }
 
-fn warn(is_quiet: bool, line: &str) {
+pub(super) fn warn(is_quiet: bool, line: &str) {
     if !is_quiet {
         print_stderr(&escape(line));
     }

@@ -87,6 +87,11 @@ impl Stop {
         self.requested().await;
         self.interrupts.until_repeated(std::future::pending::<()>()).await;
     }
+
+    /// Makes [`Self::forced`] wait for a further signal.
+    pub(super) fn rearm(&mut self) {
+        self.interrupts.rearm();
+    }
 }
 
 /// Returns stdout, if it is a pipe. It is only watched, so it stays in blocking mode.

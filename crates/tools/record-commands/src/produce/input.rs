@@ -31,8 +31,8 @@ use record_codec::{Encoder, Part};
 use self::csv::{Csv, CsvOptions};
 use super::position::{Position, Stop};
 use super::skip::Skip;
-use crate::load;
 use crate::ui::Failure;
+use crate::words;
 pub(super) use args::InputArgs;
 use encoding::Encoding;
 use envelope::EnvelopeOptions;
@@ -119,8 +119,11 @@ impl Input {
             }
         }
         if self.skip.first() > cursor.records {
-            let reason =
-                format!("--skip {}: the input has only {}", self.skip.first(), load::records(cursor.records));
+            let reason = format!(
+                "--skip {}: the input has only {}",
+                self.skip.first(),
+                words::records(cursor.records)
+            );
             return Err(Failure::usage(reason).into());
         }
         Ok(())

@@ -9,9 +9,9 @@ use super::position::Stop;
 use super::skip::Skip;
 use super::transaction::{End, Transaction, is_fenced};
 use crate::common::Common;
-use crate::load::{self, records};
+use crate::load;
 use crate::ui::{Column, Outcome, col, escape};
-use crate::words::count;
+use crate::words::{count, records};
 
 const COLUMNS: &[Column] = &[
     col("RECORDS", "records"),

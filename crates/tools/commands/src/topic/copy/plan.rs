@@ -20,9 +20,9 @@ use crate::copier::Route;
 use crate::copier::schemas::Schemas;
 use crate::copier::schemas::carry::Carrier;
 use crate::decoding::{unknown_field, unreadable};
-use crate::load::records;
 use crate::ui::Failure;
 use crate::unavailable::failures;
+use crate::words::records;
 
 pub(super) struct CopyPlan {
     pub(super) plan: Plan,

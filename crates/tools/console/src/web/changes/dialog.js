@@ -11,6 +11,7 @@ import { Submission } from '/assets/submission.js';
  * @property {string} path The change's API path. Its preview is at `path/preview`.
  * @property {object} [form] The request for the preview.
  * @property {(preview: any) => any} describe Renders the consequences.
+ * @property {(result: any) => any} [report] Renders the result, for a change whose dialog stays open.
  * @property {(result: any) => void} done Called when the change has been applied in full.
  * @property {{ label: string, open: () => void }} [alternative] Another change, which is offered if the plan is outdated.
  */
@@ -35,9 +36,9 @@ export function review(change) {
   };
   const describeResult = (result) => {
     if (!result.done) return [notice('bad', 'The change was applied only in part.', gapList(result.missing)), recover()];
-    dialog.close();
+    if (!change.report) dialog.close();
     change.done(result);
-    return null;
+    return change.report?.(result) ?? null;
   };
   const describePreview = (preview) => (preview.obstacle ? notice('warning', text(preview.obstacle)) : [
     change.describe(preview),

@@ -1,9 +1,9 @@
-// The buttons that delete a group, send its dead letters back, and abort a transaction.
+// The buttons that delete a group, send its failed jobs back, and abort a transaction.
 
 import { review } from '/assets/changes/dialog.js';
 import { address, el, text } from '/assets/dom.js';
 import { count, duration, plural } from '/assets/format.js';
-import { table } from '/assets/parts.js';
+import { notice, table } from '/assets/parts.js';
 
 const PARTITION = [
   { label: 'Topic', cell: (row) => text(row.topic) },
@@ -30,20 +30,29 @@ export function deleteGroupButton(id, done) {
  */
 export function redriveForm(id, keep, done) {
   const key = `redrive-${id}`;
-  const describe = ({ jobs, unmatched }) => [
-    el('p', null, 'This writes the jobs to their topics again, with their keys, values and headers. No letter is sent twice. ',
-      unmatched > 0 && `${plural(unmatched, 'letter')} that the filter does not match can be sent later.`),
-    table({}, 'jobs', [{ label: 'Topic', cell: ([topic]) => text(topic) }, { label: 'Jobs', number: true, cell: ([, sent]) => count(sent) }], Object.entries(jobs)),
+  const describe = ({ jobs, written, unmatched }) => [
+    el('p', null, Object.keys(written).length
+      ? 'Jobs that remain only as dead letters are written to their topics again. The others become available in place, for this group only. '
+      : 'The jobs become available again in place, for this group only. ',
+    unmatched > 0 && `${plural(unmatched, 'job')} that the filter does not match can be sent later.`),
+    table({}, 'jobs', [
+      { label: 'Topic', cell: ([topic]) => text(topic) },
+      { label: 'Jobs', number: true, cell: ([, sent]) => count(sent) },
+      { label: 'Of these, written again', number: true, cell: ([topic]) => count(Object.hasOwn(written, topic) ? written[topic] : 0) },
+    ], Object.entries(jobs)),
   ];
+  const report = ({ jobs, left }) => notice('good',
+    `Sent ${plural(Object.values(jobs).reduce((sum, sent) => sum + sent, 0), 'job')} back.`,
+    left > 0 && ` Failed jobs that still wait: ${count(left)}.`);
   const input = el('input', { value: keep[key] ?? '', spellcheck: 'false', placeholder: 'all', oninput: () => { keep[key] = input.value; } });
   const onsubmit = (event) => {
     event.preventDefault();
     const form = { filter: input.value.trim() || null };
-    review({ title: `Send back the dead letters of ${id}`, label: 'Send them back', path: address('groups', id, 'redrive'), form, describe, done });
+    review({ title: `Send back the failed jobs of ${id}`, label: 'Send them back', path: address('groups', id, 'redrive'), form, describe, report, done });
   };
   return el('form', { class: 'writes', onsubmit },
-    el('label', { class: 'field' }, el('span', null, 'Filter for dead letters'), input),
-    el('div', { class: 'buttons' }, el('button', null, 'Send dead letters back…')));
+    el('label', { class: 'field' }, el('span', null, 'Filter for failed jobs'), input),
+    el('div', { class: 'buttons' }, el('button', null, 'Send failed jobs back…')));
 }
 
 /**

@@ -1,0 +1,163 @@
+//! `--exec`: runs a shell command for each job of a queue, and acknowledges the job by the command's exit code.
+//!
+//! Jobs are acquired one at a time, so none waits with a lock, and a crash uses up a delivery of only one.
+
+use std::io;
+use std::os::unix::process::CommandExt as _;
+use std::process::{Child, Command, ExitStatus, Stdio};
+use std::time::Duration;
+
+use client::Record;
+use client::share::Acknowledgement;
+use futures_util::FutureExt as _;
+use platform::process::{kill_group, terminate_group};
+use tokio::io::AsyncWriteExt as _;
+use tokio::net::unix::pipe::Sender;
+use tokio::signal::unix::{SignalKind, signal};
+use tokio::time::timeout;
+
+use super::printer::Printer;
+use super::source::{Source, warn};
+use super::stdout::Stop;
+use crate::ui::Failure;
+
+/// `EX_DATAERR` of `sysexits.h`: the job can never succeed.
+const EXIT_REJECT: i32 = 65;
+/// The shell's exit codes for a command that is not executable, or not found.
+const EXITS_OF_SHELL: [i32; 2] = [126, 127];
+/// Time after a signal for the response to a fetch. Its job has used up a delivery, so it is run.
+const FETCH_GRACE: Duration = Duration::from_secs(2);
+/// Time from SIGTERM to SIGKILL.
+const KILL_DELAY: Duration = Duration::from_secs(2);
+
+pub(super) struct Worker<'a> {
+    pub(super) command: &'a str,
+    pub(super) stop: &'a mut Stop,
+    pub(super) is_quiet: bool,
+}
+
+impl Worker<'_> {
+    /// Runs jobs until `--count` is reached, a signal arrives, or the source ends. Returns whether it has ended.
+    pub(super) async fn run(
+        &mut self,
+        source: &mut Source,
+        printer: &mut Printer<'_>,
+    ) -> Result<bool, Failure> {
+        while self.may_continue(printer) {
+            let records = tokio::select! {
+                biased;
+                records = source.next(1) => records?,
+                () = self.stop.requested_since(FETCH_GRACE) => break,
+            };
+            let Some(records) = records else { return Ok(true) };
+            // Kafka 4.1 delivers whole batches.
+            for record in records {
+                self.work(source, printer, record).await?;
+                if !self.may_continue(printer) {
+                    break;
+                }
+            }
+        }
+        Ok(false)
+    }
+
+    fn may_continue(&mut self, printer: &Printer<'_>) -> bool {
+        printer.left > 0 && self.stop.requested().now_or_never().is_none()
+    }
+
+    /// Runs and acknowledges one job. After an error, the job is released when the source is closed.
+    async fn work(
+        &mut self,
+        source: &mut Source,
+        printer: &mut Printer<'_>,
+        job: Record,
+    ) -> Result<(), Failure> {
+        let queue = source.queue().expect("--exec requires --share-group");
+        let outcome = Box::pin(async {
+            match printer.format_one(job.clone()).await {
+                Some(input) => self.execute(&job, &input).await.map(Some),
+                None => Ok(None),
+            }
+        });
+        match queue.consumer.renewing(outcome).await? {
+            Some(outcome) => queue.consumer.acknowledge(&job.topic, job.partition, job.offset, outcome),
+            None => queue.note_unmatched(&job),
+        }
+        tokio::select! {
+            biased;
+            () = source.confirm() => Ok(()),
+            () = self.stop.forced() => Err(interrupted()),
+        }
+    }
+
+    async fn execute(&mut self, job: &Record, input: &[u8]) -> Result<Acknowledgement, Failure> {
+        let name = format!("{}-{}@{}", job.topic, job.partition, job.offset);
+        let failed = |error| Failure::new("EXEC", format!("failed to run the command for {name}: {error}"));
+        let mut shell = Command::new("/bin/sh");
+        // In its own process group, the command does not receive the terminal's Ctrl-C, and finishes its job.
+        shell.arg("-c").arg(self.command).stdin(Stdio::piped()).process_group(0);
+        let mut child = shell.spawn().map_err(failed)?;
+        let stdin = child.stdin.take().expect("stdin is piped");
+        let ended = tokio::select! {
+            biased;
+            status = wait(&mut child) => status.map_err(failed),
+            error = feed(stdin.into(), input) => Err(failed(error)),
+            () = self.forced(&name) => Err(interrupted()),
+        };
+        if ended.is_err() {
+            end(&mut child).await;
+            // Leaving the group is worth a further signal.
+            self.stop.rearm();
+        }
+        let status = ended?;
+        let (outcome, verb) = match status.code() {
+            Some(0) => return Ok(Acknowledgement::Accept),
+            Some(EXIT_REJECT) => (Acknowledgement::Reject, "rejected"),
+            // Continuing would use up the deliveries of every job.
+            Some(code) if EXITS_OF_SHELL.contains(&code) => {
+                return Err(failed(io::Error::other(status.to_string()))
+                    .with_hint("check that the program of --exec exists and is executable"));
+            }
+            _ => (Acknowledgement::Release, "released"),
+        };
+        warn(self.is_quiet, &format!("warning: {verb} {name}: the command ended with {status}"));
+        Ok(outcome)
+    }
+
+    /// Waits for a second signal, and explains the first.
+    async fn forced(&mut self, name: &str) {
+        self.stop.requested().await;
+        warn(self.is_quiet, &format!("stopping once {name} is finished; interrupt again to end its command"));
+        self.stop.forced().await;
+    }
+}
+
+fn interrupted() -> Failure {
+    Failure::new("INTERRUPTED", "interrupted twice: the group may deliver the last job again".to_owned())
+}
+
+/// Writes the input and closes the pipe. Returns only if that fails. A command need not read its input.
+async fn feed(stdin: std::os::fd::OwnedFd, input: &[u8]) -> io::Error {
+    let written = async { Sender::from_owned_fd(stdin)?.write_all(input).await };
+    match written.await {
+        Err(error) if error.kind() != io::ErrorKind::BrokenPipe => error,
+        _ => std::future::pending().await,
+    }
+}
+
+async fn wait(child: &mut Child) -> io::Result<ExitStatus> {
+    let mut exits = signal(SignalKind::child())?;
+    loop {
+        if let Some(status) = child.try_wait()? {
+            return Ok(status);
+        }
+        exits.recv().await;
+    }
+}
+
+/// Ends the command and the processes that it has started.
+async fn end(child: &mut Child) {
+    drop(terminate_group(child));
+    drop(timeout(KILL_DELAY, wait(child)).await);
+    drop(kill_group(child));
+}
