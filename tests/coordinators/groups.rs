@@ -2,6 +2,7 @@
 
 mod batches;
 mod clock_steps;
+mod diagnosis;
 mod event_log;
 mod every_type;
 mod limits;

@@ -2,6 +2,7 @@
 
 import itertools
 import json
+import re
 import threading
 import time
 from contextlib import ExitStack
@@ -55,6 +56,42 @@ def poison_before_any_commit(stage: Stage) -> None:
     poison_in_java(stage, "parcels", ["poison"], "has never committed in parcels-0")
 
 
+def poison_that_stops_the_other_partitions(stage: Stage) -> None:
+    """The consumer leaves out one partition, and later hangs. Its other partition then has the larger backlog."""
+    stage.create("claims", partitions=2)
+    stage.fill("claims", ["x", "poison"], partition=1)
+    turns = itertools.cycle([0, 0, 0, 1])
+    may_work = threading.Event()
+    may_work.set()
+    settings: dict[str, Any] = {"max_poll_interval_ms": 900_000, "queued_min_messages": 1}
+    with stage.producing("broker", "claims", lambda: old() | {"partition": next(turns)}, 0.5):
+        with stage.consuming("adjuster", "adjusting", "claims", lambda _: may_work.wait(2 * TIMEOUT_S), **settings):
+            try:
+                stage.expect("Group adjusting is stuck", "offset 1 of claims-1")
+                may_work.clear()
+                found = stage.expect("Group adjusting is stuck", "offset 1 of claims-1", "stopped first")
+                assert len(stage.matching("Group adjusting")) == 1
+            finally:
+                may_work.set()
+        skip(stage, "adjusting", found)
+        with stage.consuming("adjuster", "adjusting", "claims"):
+            stage.expect_gone("Group adjusting")
+
+
+def added_partitions(stage: Stage) -> None:
+    """The consumer does not refresh its metadata, which is kafka-go's default."""
+    stage.create("stock")
+    stage.fill("stock", ["x"], age_s=0)
+    stage.shell("ottla config set group:warehouse ottla.group.expected.delay.ms=1000")
+    with stage.consuming("picker", "warehouse", "stock", topic_metadata_refresh_interval_ms=3_600_000):
+        stage.await_group("warehouse", lambda it: it["lag"] == 0 and bool(it["offsets"]))
+        stage.shell("ottla topic add-partitions stock --to 3 --yes; echo x | ottla produce stock --partition 2")
+        stage.expect("Group warehouse has assigned stock-2 to none of its members", "1 record")
+        assert stage.group("warehouse")["lag"] == 1
+    with stage.consuming("picker", "warehouse", "stock"):
+        stage.expect_gone("Group warehouse")
+
+
 def dead_consumer(stage: Stage) -> None:
     stage.create("mail")
     with stage.producing("shop", "mail", old):
@@ -71,7 +108,7 @@ def slow_consumer(stage: Stage) -> None:
     with stage.producing("camera", "videos", lambda: old() | {"partition": next(turns)}, 1):
         with stage.consuming("encoder", "encoding", "videos", lambda _: time.sleep(10)):
             found = stage.expect("Group encoding .* behind", "Client encoder .* reads")
-            assert found.remedy.startswith("Add consumers") and "READS/S" in stage.shell(found.commands[0])
+            assert "READS/S" in stage.shell(found.commands[0])
         with stage.consuming("encoder", "encoding", "videos"):
             stage.expect_gone("Group encoding")
 
@@ -177,8 +214,9 @@ def declared_delay(stage: Stage) -> None:
     stage.shell("ottla group seek sink --topic archive --to 1 --yes")
     with stage.producing("shop", "archive"), stage.consuming("file-sink", "sink", "archive", enable_auto_commit=False):
         found = stage.expect("Group sink waits", "Client file-sink .* reads on")
-        assert found.severity == "note" and len(found.commands) == 1
-        stage.shell(found.commands[0].replace("DELAY", "3600000"))
+        assert found.severity == "note" and not found.commands
+        (advice,) = re.findall(r"`(ottla config set group:GROUP .*?)`", stage.cluster.run_ottla("doctor").stdout)
+        stage.shell(advice.replace("GROUP", "sink").replace("DELAY", "3600000"))
         stage.expect_gone("Group sink")
     stage.shell("ottla config set group:sink ottla.group.expected.delay.ms=-1")
 
@@ -205,6 +243,8 @@ INCIDENTS = [
     poison_in_one_partition,
     poison_for_the_whole_group,
     poison_before_any_commit,
+    poison_that_stops_the_other_partitions,
+    added_partitions,
     dead_consumer,
     slow_consumer,
     hot_partition,

@@ -8,10 +8,11 @@ from contextlib import suppress
 from functools import partial
 from typing import Any
 
-from confluent_kafka import KafkaException, Producer
+from confluent_kafka import Consumer, KafkaException, Producer
 
+from ..support.nodes import until
 from .clusters import SecuredCluster
-from .stage import Stage, repeating
+from .stage import TIMEOUT_S, Stage, repeating
 
 
 def secured(stage: Stage) -> SecuredCluster:
@@ -56,7 +57,7 @@ def timestamps_in_seconds(stage: Stage) -> None:
 def wrong_password(stage: Stage) -> None:
     stage.create("salaries")
     with stage.producing("salary-job", "salaries", **password(stage, "payroll", "old")):
-        stage.expect("salary-job .* of user payroll failed to authenticate", "password")
+        stage.expect("salary-job .* of user payroll failed to authenticate", "password", severity="warning")
     with stage.producing("salary-job", "salaries", **password(stage, "payroll", "new")):
         stage.expect_gone("salary-job")
 
@@ -64,7 +65,7 @@ def wrong_password(stage: Stage) -> None:
 def tls_mismatch(stage: Stage) -> None:
     stage.create("receipts")
     with stage.producing("till", "receipts", bootstrap_servers=tls(stage)["bootstrap_servers"]):
-        stage.expect("needs security.protocol=SSL", "till")
+        stage.expect("needs security.protocol=SSL", "till", severity="warning")
     with stage.producing("till", "receipts", **tls(stage)):
         stage.expect_gone("needs security.protocol")
 
@@ -80,6 +81,29 @@ def missing_acl(stage: Stage) -> None:
         stage.shell(found.commands[0])
         stage.expect_gone("editor")
         assert "x" in stage.shell("ottla consume drafts")
+
+
+def revoked_permission(stage: Stage) -> None:
+    """The consumer stops at its first denial, as Spring's listener container does."""
+    stage.create("trail")
+    grant = "--principal User:intern --operation Read --resource"
+    stage.shell(f"ottla acl create {grant} topic:trail --resource group:review; ottla config set group:review ottla.group.expected.delay.ms=1000")
+    settings = password(stage, "intern", "new")
+    with stage.producing("clerk", "trail"):
+        consumer = Consumer(stage.settings("reviewer", group_id="review", auto_offset_reset="earliest", fetch_error_backoff_ms=30_000, **settings))
+        consumer.subscribe(["trail"])
+        stage.staged.append("reviewer .* was denied")
+        until(lambda: (record := consumer.poll(1)) is not None and not record.error(), TIMEOUT_S, "a record")
+        consumer.commit(asynchronous=False)
+        stage.shell(f"ottla acl delete {grant} topic:trail --yes")
+        until(lambda: (record := consumer.poll(1)) is not None and record.error(), TIMEOUT_S, "the denial")
+        consumer.close()
+        denial = stage.expect("reviewer .* was denied access to topic:trail", severity="warning")
+        stopped = stage.expect("Group review .* has no members", "reviewer .* left .* was a denial of access to topic:trail")
+        assert "trail" in stopped.caused_by
+        stage.shell(denial.commands[0].replace("Write", "Read"))
+        with stage.consuming("reviewer", "review", "trail", **settings):
+            stage.expect_gone("reviewer|Group review ")
 
 
 def expiring_certificates(stage: Stage) -> None:
@@ -144,7 +168,7 @@ def shared_transactional_id(stage: Stage) -> None:
 
     with repeating(partial(transact, "booker-a", "booker"), 2):
         with repeating(partial(transact, "booker-b", "booker"), 3):
-            stage.expect("Transactional id booker has fenced", "booker-a", "booker-b")
+            stage.expect("Transactional id booker has fenced", "booker-a", "booker-b", severity="warning")
         with repeating(partial(transact, "booker-b", "booker-b"), 3):
             stage.expect_gone("booker")
 
@@ -156,6 +180,7 @@ INCIDENTS = [
     wrong_password,
     tls_mismatch,
     missing_acl,
+    revoked_permission,
     expiring_certificates,
     forgotten_quota,
     misspelled_topic,

@@ -27,6 +27,7 @@ class Finding:
     severity: str
     message: str
     remedy: str
+    caused_by: tuple[str, ...]
 
     @property
     def commands(self) -> list[str]:
@@ -45,17 +46,21 @@ class Stage:
     def examine(self) -> None:
         done = self.cluster.run_ottla("doctor", "-o", "json")
         if "items" in (answer := json.loads(done.stdout or "{}")):
-            self.findings = [Finding(item["check"], item["severity"], item["finding"], item["remedy"]) for item in answer["items"]]
+            self.findings = [Finding(item["check"], item["severity"], item["finding"], item["remedy"], tuple(item["caused_by"])) for item in answer["items"]]
             self.seen.update(self.findings)
             self.examinations += 1
 
     def matching(self, pattern: str) -> list[Finding]:
         return [finding for finding in self.findings if re.search(pattern, finding.message)]
 
-    def expect(self, pattern: str, *details: str) -> Finding:
+    def expect(self, pattern: str, *details: str, severity: str | None = None) -> Finding:
         """Waits for a finding whose message matches the pattern and all details."""
+
+        def fits(finding: Finding) -> bool:
+            return severity in (None, finding.severity) and all(re.search(each, finding.message) for each in details)
+
         self.staged.append(pattern)
-        found = until(lambda: [it for it in self.matching(pattern) if all(re.search(each, it.message) for each in details)], TIMEOUT_S, pattern)[0]
+        found = until(lambda: list(filter(fits, self.matching(pattern))), TIMEOUT_S, pattern)[0]
         print(f"{found.message}\n    {found.remedy}", flush=True)
         return found
 

@@ -157,8 +157,13 @@ fn start_and_end_maintenance(page: &mut Session) {
 /// One broker can neither fail nor move a partition, so these pages get the JSON that `moves` checks on three.
 fn show_a_root_cause_and_a_move(page: &mut Session) {
     let finding = |what: &str| json!({ "level": "bad", "what": what, "remedy": "Run `ottla doctor`.", "page": "/brokers" });
-    let problem =
-        json!({ "level": "bad", "causes": [finding("Broker 3 is down")], "consequences": [finding(SCRIPT)] });
+    let problem = json!({
+        "level": "bad",
+        "severity": "critical",
+        "causes": [finding("Broker 3 is down")],
+        "heading": "As a result",
+        "consequences": [finding(SCRIPT)],
+    });
     let moving = json!({ "topic": "orders", "partition": 0, "from": [1], "to": [2], "bytes": 4096, "copied": 1024, "down": [] });
     let added = json!({ "/api/": { "problems": [problem] }, "/api/moves": { "moves": [moving] } });
     page.browser.add_init_script(&format!(

@@ -9,11 +9,12 @@ use metadata::MetadataImage;
 use metric_catalog::Collector;
 use metric_catalog::catalog::{self, Metric};
 use metric_catalog::families::Families;
+use model::Offset;
 use node::Node;
 use timebase::Now;
 
 use crate::Groups;
-use crate::lag::{LagMeter, Lookups, Survey};
+use crate::lag::{LagMeter, Lookups, Survey, measured_partitions};
 use crate::progress::{Part, Sampler};
 
 #[derive(Debug)]
@@ -158,12 +159,14 @@ fn collect_offsets(
 ) {
     let has_partitions = node.config.get_bool(keys::OTTLA_METRICS_GROUP_PARTITIONS_ENABLE);
     let mut sums: HashMap<&Arc<str>, TopicTotals> = HashMap::new();
-    for (topic, index, committed) in group.offsets.iter().filter(|(topic, ..)| image.topic(topic).is_some()) {
-        let (lag, seconds) = lookups.lag(node, image, &group.group_id, (topic, *index), *committed).unzip();
+    let partitions = measured_partitions(group, image).into_iter();
+    for (topic, index, committed) in partitions.filter(|(topic, ..)| image.topic(topic).is_some()) {
+        let position = committed.unwrap_or(Offset::ZERO);
+        let (lag, seconds) = lookups.lag(node, image, &group.group_id, (topic, index), position).unzip();
         let seconds = seconds.flatten();
         let sum = sums.entry(topic).or_default();
         // Clients may commit any number.
-        sum.offsets = sum.offsets.saturating_add(committed.0);
+        sum.offsets = sum.offsets.saturating_add(position.0);
         sum.lag = sum.lag.into_iter().chain(lag).reduce(i64::saturating_add);
         sum.seconds = sum.seconds.into_iter().chain(seconds).reduce(f64::max);
         if !has_partitions {
@@ -171,7 +174,9 @@ fn collect_offsets(
         }
         let number = index.to_string();
         let labels = [&*group.group_id, &**topic, &*number];
-        families.set(catalog::GROUP_OFFSET, &labels, committed.0);
+        if let Some(committed) = committed {
+            families.set(catalog::GROUP_OFFSET, &labels, committed.0);
+        }
         if let Some(lag) = lag {
             families.set(catalog::GROUP_LAG, &labels, lag);
         }
@@ -197,7 +202,6 @@ fn collect_offsets(
 mod tests {
     use super::*;
     use metric_catalog::dialect::Dialect;
-    use model::Offset;
 
     #[test]
     fn groups_are_counted_by_state() {

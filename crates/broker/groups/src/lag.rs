@@ -3,6 +3,7 @@
 mod end_history;
 mod shares;
 mod survey;
+mod unassigned;
 
 use std::collections::HashMap;
 use std::ops::Range;
@@ -19,6 +20,7 @@ use tokio::runtime::Handle;
 use end_history::EndHistory;
 pub use shares::{SharePosition, SharePositions};
 pub(crate) use survey::Survey;
+pub(crate) use unassigned::{measured_partitions, unassigned};
 
 /// Records whose timestamps are looked up in one measurement. The others keep their last age, and take turns.
 const LOOKUPS_MAX: usize = 1000;

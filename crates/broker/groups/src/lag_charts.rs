@@ -5,11 +5,12 @@ use std::sync::Arc;
 use chart_history::{GroupLag, LagRecorder, LagReport};
 use coordinator::group::GroupSnapshot;
 use metadata::MetadataImage;
+use model::Offset;
 use node::{Node, clock};
 use parking_lot::Mutex;
 
 use crate::Groups;
-use crate::lag::{LagMeter, Lookups, Survey};
+use crate::lag::{LagMeter, Lookups, Survey, measured_partitions};
 
 #[derive(Debug)]
 pub struct LagCharts {
@@ -68,14 +69,15 @@ fn lag(
         records: (!lookups.survey.shares.is_partial(group)).then_some(0),
         behind_ms: Some(0),
     };
-    for (topic, index, committed) in &group.offsets {
-        if image.topic(topic).and_then(|topic| topic.partition(*index)).is_none() {
+    for (topic, index, committed) in measured_partitions(group, image) {
+        if image.topic(topic).and_then(|topic| topic.partition(index)).is_none() {
             continue;
         }
         if lag.topics.last() != Some(topic) {
             lag.topics.push(Arc::clone(topic));
         }
-        let Some((records, seconds)) = lookups.lag(node, image, &group.group_id, (topic, *index), *committed)
+        let position = committed.unwrap_or(Offset::ZERO);
+        let Some((records, seconds)) = lookups.lag(node, image, &group.group_id, (topic, index), position)
         else {
             // The sum of the other partitions would look like a recovery.
             lag.records = None;

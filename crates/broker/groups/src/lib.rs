@@ -35,7 +35,7 @@ use group_coordinator::GroupCoordinator;
 pub use handover::{Admission, Handover, Subscription};
 pub use lag::{SharePosition, SharePositions, readable_offsets};
 use lag_charts::LagCharts;
-pub use progress::{INSPECTION_SECTION, PageRequest, inspect};
+pub use progress::{INSPECTION_SECTION, LAST_ERRORS_SECTION, PageRequest, inspect, last_errors};
 use progress::{Part, Progress};
 use streams_topics::StreamsTopics;
 pub use timestamps::first_timestamps;
@@ -82,10 +82,12 @@ impl Service for Groups {
     }
 
     fn load(&self, image: &Arc<MetadataImage>) {
+        self.progress.load(image);
         self.coordinator.elect(image);
     }
 
     fn apply(&self, image: &Arc<MetadataImage>, delta: &MetadataDelta) {
+        self.progress.apply(image, delta);
         self.coordinator.apply(image, delta);
     }
 

@@ -6,9 +6,11 @@
 mod events;
 mod histories;
 mod inspection;
+mod last_errors;
 mod memory;
 mod pages;
 mod samples;
+mod topic_events;
 mod unread;
 
 use std::sync::Arc;
@@ -16,6 +18,7 @@ use std::sync::Arc;
 use chart_history::{FINE_STEP_MS, LAG_STEP_MS};
 use diagnosis::progress::{Group, GroupSample, Question, Rank};
 use diagnosis::timeline::{Event, Kind, Timelines};
+use metadata::{MetadataDelta, MetadataImage};
 use network::file_work;
 use node::slot_timer::SlotTimer;
 use node::{Node, clock};
@@ -28,9 +31,11 @@ use crate::lag::{Survey, Turns};
 use histories::Histories;
 use inspection::Inspector;
 pub use inspection::{INSPECTION_SECTION, inspect};
+pub use last_errors::{LAST_ERRORS_SECTION, last_errors};
 pub(crate) use memory::{Memory, Part};
 pub use pages::PageRequest;
 pub(crate) use samples::Sampler;
+use topic_events::TopicEvents;
 
 /// A request reuses the last round for this many times its duration, which bounds the share of a core that requests can use.
 const REUSE_FACTOR: i64 = 20;
@@ -46,6 +51,7 @@ pub(crate) struct Progress {
     rounds: Mutex<Rounds>,
     histories: Mutex<Histories>,
     timelines: Mutex<Timelines>,
+    topic_events: Mutex<TopicEvents>,
     latest: Mutex<Arc<Round>>,
     inspector: Inspector,
     pub(crate) memory: Memory,
@@ -79,10 +85,19 @@ impl Progress {
             rounds: Mutex::default(),
             histories: Mutex::new(Histories::new(memory.bytes_max(Part::Histories))),
             timelines: Mutex::new(Timelines::new(memory.bytes_max(Part::Timelines))),
+            topic_events: Mutex::new(TopicEvents::new(memory.bytes_max(Part::TopicChanges))),
             latest: Mutex::default(),
             inspector: Inspector::new(node),
             memory,
         }
+    }
+
+    pub(crate) fn load(&self, image: &Arc<MetadataImage>) {
+        self.topic_events.lock().load(image);
+    }
+
+    pub(crate) fn apply(&self, image: &Arc<MetadataImage>, delta: &MetadataDelta) {
+        self.topic_events.lock().apply(image, delta);
     }
 
     /// Takes in the latest events, and starts a round on a blocking thread if one is due and the last one has finished.
@@ -119,6 +134,7 @@ impl Progress {
 
     fn run_round(&self, groups: &Groups, rounds: &mut Rounds) -> Arc<Round> {
         let started = clock::monotonic();
+        last_errors::add(&groups.node, &self.inspector, &self.timelines);
         let survey = Survey::take(groups);
         let mut sampler = Sampler::new(groups, &survey);
         let mut ranking = Vec::new();
@@ -174,6 +190,7 @@ impl Progress {
         self.memory.set(Part::Histories, bytes);
         self.timelines.lock().end_round(clock::now().0 - TIMELINE_GRACE_MS);
         self.memory.set(Part::Timelines, self.timelines.lock().bytes());
+        self.memory.set(Part::TopicChanges, self.topic_events.lock().changes.bytes());
         self.memory.set(Part::FetchPositions, groups.node.metrics.clients.position_bytes());
         unfollowed
     }

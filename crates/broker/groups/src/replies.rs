@@ -87,7 +87,7 @@ fn await_outcome(
     context: &RequestContext,
     pending: Pending<GroupResponse>,
 ) -> impl Future<Output = Outcome> + use<> {
-    pending.outcome(commit_timeout_ms(&context.node.config))
+    context.outcome(Submitted::Later(pending), commit_timeout_ms(&context.node.config))
 }
 
 /// Like [`answer`], for a request that covers several groups or shards. The outcomes are in the order of
@@ -106,9 +106,8 @@ pub fn answer_all<S: Message>(
         return context.reply(&respond(done.collect()));
     }
     let timeout_ms = commit_timeout_ms(&context.node.config);
-    context.reply_later(async move {
-        respond(join_all(submitted.into_iter().map(|submitted| submitted.outcome(timeout_ms))).await)
-    })
+    let outcomes = join_all(submitted.into_iter().map(|submitted| context.outcome(submitted, timeout_ms)));
+    context.reply_later(outcomes.map(respond))
 }
 
 /// Handles a shard response of the wrong type. This is a bug, which the client sees as UNKNOWN_SERVER_ERROR.

@@ -1,11 +1,13 @@
 //! The request context that a handler receives, and helpers for responding.
 
+mod fatal_errors;
 mod origin;
 mod permissions;
 mod resources;
 mod routine_errors;
 mod service_context;
 mod troubles;
+mod unknown_errors;
 mod usage;
 
 use std::future::Future;

@@ -38,7 +38,7 @@ const SECTION_CHARS_MAX: usize = 64;
 
 /// Limits the sections that are being built, and so their threads and memory.
 static BUILDERS: Semaphore = Semaphore::const_new(2);
-/// The same for the sections that read logs. A builder of another broker waits for an inspection, so these must not wait for builders.
+/// The same for the sections that read logs, or that a builder of another broker waits for. These must not wait for builders.
 static READERS: Semaphore = Semaphore::const_new(2);
 
 /// The section in which brokers ask about each other's console sessions. Its names are an action and a session id.
@@ -121,9 +121,11 @@ fn read_section(
         diagnosis::progress::LEGACY_SECTION => charts::json(
             &applications::progress(&sources.groups, request, access, 10 * PAGE_ENTRIES_MAX).groups,
         ),
-        groups::INSPECTION_SECTION => {
+        section @ (groups::INSPECTION_SECTION | groups::LAST_ERRORS_SECTION) => {
             require(access, Operation::ClusterAction, (ResourceType::Cluster, CLUSTER_NAME))?;
-            groups::inspect(&sources.node, &request.names)
+            let read =
+                if section == groups::INSPECTION_SECTION { groups::inspect } else { groups::last_errors };
+            read(&sources.node, &request.names)
                 .map_err(|error| ApiError::new(ErrorCode::InvalidRequest, format!("names: {error}")))
         }
         diagnosis::resources::SECTION => charts::json(&applications::resources(&sources.monitoring, access)),
@@ -175,8 +177,11 @@ async fn serve(
         sources.jobs(&request, &caller).await
     } else {
         let runtime = Handle::current();
-        let reads_logs = matches!(request.section.as_str(), groups::INSPECTION_SECTION | TIMESTAMPS_SECTION);
-        let permit = if reads_logs { &READERS } else { &BUILDERS }.acquire().await;
+        let is_reader = matches!(
+            request.section.as_str(),
+            groups::INSPECTION_SECTION | groups::LAST_ERRORS_SECTION | TIMESTAMPS_SECTION
+        );
+        let permit = if is_reader { &READERS } else { &BUILDERS }.acquire().await;
         let read = file_work::run(move || {
             // The thread owns the permit, because it continues if the client disconnects.
             let _permit = permit;

@@ -115,6 +115,9 @@ pub struct Trouble {
     pub detail: String,
     pub first_s_ago: u32,
     pub last_s_ago: u32,
+    /// Whether clients give up at the first occurrence, so that it may never be repeated.
+    #[serde(default)]
+    pub is_fatal: bool,
 }
 
 impl Trouble {
@@ -137,6 +140,7 @@ impl Trouble {
             self.last_s_ago = other.last_s_ago;
         }
         self.count += other.count;
+        self.is_fatal |= other.is_fatal;
         self.largest = self.largest.max(other.largest);
         self.first_s_ago = self.first_s_ago.max(other.first_s_ago);
     }
@@ -146,6 +150,19 @@ impl Trouble {
     #[must_use]
     pub fn is_ongoing(&self) -> bool {
         recurs(self.count, self.first_s_ago, self.last_s_ago)
+    }
+
+    /// Returns whether an instance gets the error when a deployment replaces it.
+    #[must_use]
+    pub fn may_be_replacement(&self) -> bool {
+        self.reason == Reason::Fenced
+            || (self.reason == Reason::JoinRefused && self.detail.ends_with("_INSTANCE_ID"))
+    }
+
+    /// Returns a key that sorts first the error that best explains a departure: a fatal one, and then the latest.
+    #[must_use]
+    pub fn last_error_order(&self) -> (bool, u32) {
+        (!self.is_fatal, self.last_s_ago)
     }
 }
 
@@ -249,6 +266,19 @@ reasons! {
 }
 
 impl Reason {
+    /// Returns whether the client received an error.
+    fn is_error(self) -> bool {
+        !matches!(
+            self,
+            Self::ExpiredTimestamp
+                | Self::LeftGroup
+                | Self::Throttled
+                | Self::CertificateExpiring
+                | Self::TopicAutoCreated
+                | Self::ConnectionRefused
+        )
+    }
+
     /// Returns how long the trouble is remembered. Some happen once, and still matter the next morning.
     fn retention_s(self) -> u32 {
         match self {

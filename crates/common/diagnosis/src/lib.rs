@@ -4,7 +4,7 @@
 //! |---|---|---|
 //! | [`clients`] | Each client's connections, traffic, errors and fetch positions | Every broker, as it handles requests |
 //! | [`progress`] | The state of each partition of a group | The group's coordinator, from samples of its offsets and its members' fetches |
-//! | [`timeline`] | A group's joins, departures, rebalances and offset jumps | The group's coordinator, as they happen |
+//! | [`timeline`] | A group's joins, departures, rebalances, offset jumps and topic changes | The group's coordinator, as they happen |
 //! | [`jobs`] | What has become of a share group's records | The partitions' leaders, as it happens |
 //! | [`resources`] | Disks, connection limits, certificates and throttles | Every broker, from samples |
 //!

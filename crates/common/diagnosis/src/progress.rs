@@ -7,8 +7,10 @@
 //!                       GroupHistory::report ──▶ Group
 //! ```
 //!
-//! `sample` has the evidence, `history` and `group_history` summarize it over time, `verdict` decides, and `report` is the result.
+//! `sample` has the evidence, `history` and `group_history` summarize it over time, `verdict` decides, `first_stops` keeps what it
+//! has found about the partition that stopped first, and `report` is the result.
 
+mod first_stops;
 mod group_history;
 mod history;
 mod report;

@@ -1,9 +1,14 @@
-//! The recent events of each group: joins, departures, rebalances and jumps of its offsets.
+//! The recent events of each group: joins, departures, rebalances, jumps of its offsets, and changes of its topics.
+
+mod topic_changes;
 
 use std::collections::{HashMap, VecDeque};
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
+
+use crate::clients::{Reason, Trouble};
+pub use topic_changes::{Change, TopicChange, TopicChanges};
 
 /// Events that are kept per group.
 const EVENTS_MAX: usize = 100;
@@ -35,6 +40,7 @@ pub enum Kind {
     Left(Departure),
     Rebalanced(Rebalance),
     Jumped(Jump),
+    TopicChanged(TopicChange),
     /// An event of a newer release.
     #[serde(other)]
     Other,
@@ -55,8 +61,11 @@ pub struct Departure {
     pub eviction: Option<String>,
     /// The client's own explanation. Few libraries send one, and the `consumer` protocol has no field for it.
     pub client_reason: Option<String>,
-    /// Whether the member timed out, or says that it did.
+    /// Whether the member timed out, says that it did, or left after a fatal error.
     pub is_failure: bool,
+    /// The error that its client got just before, from any broker. Its ages count back from the departure.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub last_error: Option<Box<Trouble>>,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -121,6 +130,8 @@ struct Events {
     events: VecDeque<Event>,
     since_ms: i64,
     departures: u64,
+    /// The number of departures that [`Timelines::take_departures`] has returned.
+    taken_departures: u64,
     /// The start of the current rebalance.
     rebalancing_since: Option<i64>,
     is_confirmed: bool,
@@ -168,6 +179,41 @@ impl Timelines {
             rebalance.members = Some(members);
         }
         self.bytes = self.bytes - before + timeline.bytes(group_id);
+    }
+
+    /// Returns up to `count` departures that no earlier call has returned, with their groups and times. Each group's latest come first.
+    pub fn take_departures(&mut self, count: usize) -> Vec<(Arc<str>, i64, Process)> {
+        let mut taken = Vec::new();
+        for (id, timeline) in &mut self.groups {
+            let new =
+                timeline.departures - std::mem::replace(&mut timeline.taken_departures, timeline.departures);
+            let departures = timeline.events.iter().rev().filter_map(|event| match &event.kind {
+                Kind::Left(departure) => Some((Arc::clone(id), event.time_ms, departure.process.clone())),
+                _ => None,
+            });
+            taken
+                .extend(departures.take(usize::try_from(new).unwrap_or(usize::MAX).min(count - taken.len())));
+        }
+        taken
+    }
+
+    /// Adds a client's last error to its departures at `time_ms`.
+    pub fn add_last_error(&mut self, group_id: &str, time_ms: i64, process: &Process, error: &Trouble) {
+        let Some(timeline) = self.groups.get_mut(group_id) else { return };
+        let before = timeline.bytes(group_id);
+        for event in timeline.events.iter_mut().filter(|event| event.time_ms == time_ms) {
+            if let Kind::Left(departure) = &mut event.kind
+                && departure.process == *process
+            {
+                departure.is_failure |=
+                    error.is_fatal && matches!(error.reason, Reason::Denied | Reason::RequestFailed);
+                departure.last_error = Some(Box::new(error.clone()));
+            }
+        }
+        self.bytes = self.bytes - before + timeline.bytes(group_id);
+        if self.bytes > self.bytes_max {
+            self.evict();
+        }
     }
 
     /// Notes that events up to `time_ms` may be missing, among them the ends of rebalances.
@@ -259,7 +305,7 @@ impl Events {
                     return;
                 }
             }
-            Kind::Joined(_) | Kind::Other => {}
+            Kind::Joined(_) | Kind::TopicChanged(_) | Kind::Other => {}
         }
         if self.events.len() == EVENTS_MAX {
             self.since_ms = self.events.pop_front().map_or(self.since_ms, |dropped| dropped.time_ms);
@@ -286,6 +332,7 @@ impl Kind {
                 rebalance.reason.len() + rebalance.client_reason.as_ref().map_or(0, String::len)
             }
             Self::Jumped(jump) => jump.topic.len(),
+            Self::TopicChanged(change) => change.topic.len() + change.settings.len(),
             Self::Other => 0,
         }
     }
@@ -299,7 +346,12 @@ impl Process {
 
 impl Departure {
     pub(crate) fn text_bytes(&self) -> usize {
+        let error_bytes = self.last_error.as_deref().map_or(0, |it| {
+            let failure_bytes = it.failure.as_ref().map_or(0, |it| it.request.len() + it.error.len());
+            size_of_val(it) + it.resource.parts().1.len() + it.detail.len() + failure_bytes
+        });
         self.process.text_bytes()
+            + error_bytes
             + self.eviction.iter().chain(&self.client_reason).map(String::len).sum::<usize>()
     }
 

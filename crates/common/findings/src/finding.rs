@@ -16,6 +16,19 @@ pub enum Severity {
     Note,
 }
 
+impl Severity {
+    /// Returns the word that the commands, the console and the manual use.
+    #[must_use]
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Critical => "critical",
+            Self::Degraded => "degraded",
+            Self::Warning => "warning",
+            Self::Note => "note",
+        }
+    }
+}
+
 /// The part of a cluster that a check is about.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Area {
@@ -59,6 +72,12 @@ pub struct Finding {
     /// A sentence that can be read without the subject. It may contain names that clients chose.
     pub message: String,
     pub remedy: String,
+    /// General advice that many findings share. A report shows it once.
+    #[serde(skip)]
+    pub advice: Option<&'static str>,
+    /// For a client's trouble, the groups to which the client belongs. Their findings are shown beneath it.
+    #[serde(skip)]
+    pub groups: Vec<String>,
 }
 
 impl Check {
@@ -72,6 +91,8 @@ impl Check {
             subject: subject.into(),
             message: message.into(),
             remedy: self.remedy.to_owned(),
+            advice: None,
+            groups: Vec::new(),
         }
     }
 }

@@ -1,20 +1,23 @@
 //! `ottla doctor` and `ottla cluster health`: the checks of the `health` crate on the command line.
 
+mod report;
+
 use std::process::ExitCode;
 use std::time::Duration;
 
 use clap::Args;
 use client::{ClientError, Cluster};
-use health::{Area, Finding, Problem, Severity, Snapshot, checks};
-use serde_json::{Value, json};
+use health::{Area, Finding, Severity, Snapshot, checks};
+use serde_json::json;
 use tokio::time::Instant;
 
 use super::common::{Common, Session};
-use super::ui::{Column, Failure, Outcome, col, escape};
+use super::ui::{Column, Failure, Outcome, col};
 use super::words::plural;
+use report::{items, lines};
 
 const HELP: &str = "Checks controllers, brokers, partitions, disks, listeners, certificates, topic settings, groups, transactions and clients.\n\n\
-    The exit code is 1 if something has failed. Warnings do not change it, nor do notes, which may have a harmless cause.";
+    The exit code is 1 if a finding is critical or degraded. Warnings do not change it, nor do notes, which may have a harmless cause.";
 /// A node that takes longer to answer a small request is reported as unresponsive.
 pub(crate) const PROBE_TIMEOUT: Duration = Duration::from_secs(5);
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
@@ -45,7 +48,7 @@ async fn doctor(session: &Session) -> Result<Outcome, Failure> {
     // The text sums up the denied checks in its last line. The items list them, so that a script can detect an incomplete check.
     let mut shown = findings.clone();
     shown.retain(|it| it.check != checks::CHECK_SKIPPED.name || !snapshot.denied.contains(&it.subject));
-    let mut text: String = health::by_cause(&snapshot, &shown).iter().map(lines).collect();
+    let mut text = lines(&health::by_cause(&snapshot, &shown));
     let notes = shown.iter().filter(|finding| finding.severity == Severity::Note).count();
     let verdict = match (shown.len() - notes, notes) {
         (0, 0) if snapshot.denied.is_empty() => "All is well".to_owned(),
@@ -61,7 +64,7 @@ async fn doctor(session: &Session) -> Result<Outcome, Failure> {
         text.push_str("Disks and controllers are checked only for users with Describe on the cluster.\n");
     }
     let has_failed = findings.iter().any(Finding::is_failure);
-    Ok(Outcome::table(COLUMNS, problems.iter().flat_map(items).collect()).text(text).unhealthy_if(has_failed))
+    Ok(Outcome::table(COLUMNS, items(&problems)).text(text).unhealthy_if(has_failed))
 }
 
 /// Runs the quick checks, again and again for up to `wait`, until none has failed.
@@ -92,14 +95,14 @@ fn health_answer(snapshot: &Snapshot, failures: &[Finding]) -> Outcome {
     let mut warnings = health::evaluate(snapshot);
     warnings.retain(|finding| names.contains(&&*finding.check));
     let warnings = health::by_cause(snapshot, &warnings);
-    let details: String = problems.iter().chain(&warnings).map(lines).collect();
+    let details = lines(&problems) + &lines(&warnings);
     let row = json!({
         "healthy": failures.is_empty(),
         "brokers": brokers,
         "without_leader": health::offline_partitions(snapshot),
         "under_replicated": health::under_replicated_partitions(snapshot),
-        "findings": problems.iter().flat_map(items).collect::<Value>(),
-        "warnings": warnings.iter().flat_map(items).collect::<Value>(),
+        "findings": items(&problems),
+        "warnings": items(&warnings),
     });
     let text = format!("{verdict}: {}\n{details}", plural(brokers, "broker"));
     Outcome::table(HEALTH, vec![row]).text(text).unhealthy_if(!failures.is_empty())
@@ -108,43 +111,4 @@ fn health_answer(snapshot: &Snapshot, failures: &[Finding]) -> Outcome {
 async fn collect(session: &Session) -> Result<Snapshot, ClientError> {
     let controllers = Cluster::new(session.cluster.options().clone());
     Snapshot::collect(&session.cluster, &controllers, PROBE_TIMEOUT).await
-}
-
-fn severity(finding: &Finding) -> &'static str {
-    match finding.severity {
-        Severity::Critical | Severity::Degraded => "wrong",
-        Severity::Warning => "warning",
-        Severity::Note => "note",
-    }
-}
-
-/// Formats the causes of a problem, with their consequences indented beneath them.
-fn lines(problem: &Problem) -> String {
-    let entry = |indent: &str, finding: &Finding| {
-        let (message, remedy) = (escape(&finding.message), escape(&finding.remedy));
-        format!("{indent}{:7}  {message}\n{indent}         {remedy}\n", severity(finding))
-    };
-    let mut text: String = problem.causes.iter().map(|finding| entry("", finding)).collect();
-    if !problem.consequences.is_empty() {
-        text.push_str("         As a result:\n");
-        text.extend(problem.consequences.iter().map(|finding| entry("         ", finding)));
-    }
-    text
-}
-
-fn items(problem: &Problem) -> Vec<Value> {
-    let causes: Vec<&str> = problem.causes.iter().map(|cause| &*cause.subject).collect();
-    let consequences = problem.consequences.iter().map(|finding| item(finding, &causes));
-    problem.causes.iter().map(|finding| item(finding, &[])).chain(consequences).collect()
-}
-
-fn item(finding: &Finding, caused_by: &[&str]) -> Value {
-    json!({
-        "check": finding.check,
-        "severity": severity(finding),
-        "subject": finding.subject,
-        "finding": finding.message,
-        "remedy": finding.remedy,
-        "caused_by": caused_by,
-    })
 }

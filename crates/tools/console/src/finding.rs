@@ -1,6 +1,6 @@
 //! Formats the doctor's findings for the pages.
 
-use health::{Area, Finding, Severity};
+use health::{Area, Finding, Problem, Severity};
 use serde_json::{Value, json};
 
 pub(crate) fn level(severity: Severity) -> &'static str {
@@ -23,10 +23,22 @@ pub(crate) fn to_json(finding: &Finding) -> Value {
     json!({
         "check": finding.check,
         "level": level(finding.severity),
-        "is_failure": finding.is_failure(),
+        "severity": finding.severity.name(),
         "subject": finding.subject,
         "what": finding.message,
         "remedy": finding.remedy,
+        "advice": finding.advice,
         "page": page,
+    })
+}
+
+/// `format` is [`to_json`], or adds to its result.
+pub(crate) fn problem_to_json(problem: &Problem, format: &dyn Fn(&Finding) -> Value) -> Value {
+    json!({
+        "level": level(problem.severity()),
+        "severity": problem.severity().name(),
+        "causes": problem.causes.iter().map(format).collect::<Value>(),
+        "heading": problem.heading(),
+        "consequences": problem.consequences.iter().map(format).collect::<Value>(),
     })
 }

@@ -5,14 +5,12 @@ pub(crate) mod unread;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
+use client::admin::shares;
 use diagnosis::progress::Partition;
 use diagnosis::timeline::Timeline;
 use health::Finding;
 use model::{BrokerId, ErrorCode, Uuid};
-use protocol::messages::describe_share_group_offsets::{
-    DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsRequestGroup,
-    DescribeShareGroupOffsetsResponseGroup,
-};
+use protocol::messages::describe_share_group_offsets::DescribeShareGroupOffsetsResponseGroup;
 use protocol::messages::list_groups::ListGroupsRequest;
 use protocol::messages::offset_fetch::{
     OffsetFetchRequest, OffsetFetchRequestGroup, OffsetFetchResponseGroup,
@@ -52,10 +50,12 @@ pub(crate) struct Group {
 pub(crate) struct Position {
     pub(crate) topic: String,
     pub(crate) partition: i32,
-    /// The committed offset, or a share group's start offset. −1 if that is unavailable.
+    /// The committed offset, or a share group's start offset. −1 if that is unavailable, or an unassigned partition has none.
     pub(crate) committed: i64,
     /// The number of a share group's unfinished records, if its coordinator reports it.
     pub(crate) unfinished: Option<i64>,
+    /// The offset of the oldest of them, if the coordinator reports it.
+    pub(crate) first_unfinished: Option<i64>,
     /// The log start offset, or 0 if it is unknown.
     pub(crate) start: i64,
     /// End offset. `None` if the leader does not respond or the topic is gone.
@@ -67,7 +67,7 @@ pub(crate) struct Position {
 impl Position {
     /// Returns the offset of the oldest record that the group has yet to process.
     pub(crate) fn oldest(&self) -> i64 {
-        self.committed.max(self.start)
+        self.first_unfinished.unwrap_or(self.committed).max(self.start)
     }
 
     /// Returns the number of records that are neither deleted nor, in a share group, finished.
@@ -88,6 +88,21 @@ impl Group {
     pub(crate) fn lag(&self) -> Option<i64> {
         let has_never_committed = self.positions.is_empty() && self.states.values().any(|it| it.records > 0);
         total_lag(self.positions.iter()).filter(|_| !has_never_committed)
+    }
+
+    /// Adds a position at the log's start for each of the `unassigned` partitions that has no commit.
+    fn add_unassigned<'a>(&mut self, unassigned: impl Iterator<Item = &'a Partition>) {
+        self.positions.extend(unassigned.map(|it| Position {
+            topic: it.topic.clone(),
+            partition: it.partition,
+            committed: -1,
+            start: it.next,
+            end: Some(it.end),
+            ..Position::default()
+        }));
+        // The sort is stable, so a committed offset is kept.
+        self.positions.sort_by(|a, b| (&a.topic, a.partition).cmp(&(&b.topic, b.partition)));
+        self.positions.dedup_by(|a, b| a.topic == b.topic && a.partition == b.partition);
     }
 
     pub(crate) fn state_of(&self, position: &Position) -> Option<&Partition> {
@@ -204,18 +219,14 @@ pub(crate) async fn share_offsets(
     listed: &[Listed],
     missing: &mut Missing,
 ) -> Vec<DescribeShareGroupOffsetsResponseGroup> {
-    let mut requests: BTreeMap<BrokerId, DescribeShareGroupOffsetsRequest> = BTreeMap::new();
+    let mut ids: BTreeMap<BrokerId, Vec<_>> = BTreeMap::new();
     for group in listed.iter().filter(|group| group.kind == SHARE) {
-        requests.entry(group.coordinator).or_default().groups.push(DescribeShareGroupOffsetsRequestGroup {
-            group_id: (&*group.id).into(),
-            // `None` requests all topics.
-            topics: None,
-            ..DescribeShareGroupOffsetsRequestGroup::default()
-        });
+        ids.entry(group.coordinator).or_default().push((&*group.id).into());
     }
+    let requests = ids.into_iter().map(|(broker, ids)| (broker, shares::offsets_request(ids))).collect();
     // A broker that waits for a share coordinator still responds to other requests.
     let name = |broker: BrokerId| format!("share groups of broker {}", broker.0);
-    let responses = each_on(&user.shares, requests.into_iter().collect(), name, missing).await;
+    let responses = each_on(&user.shares, requests, name, missing).await;
     let groups: Vec<_> = responses.into_iter().flat_map(|(_, response)| response.groups).collect();
     for group in &groups {
         let code = ErrorCode::from_code(group.error_code);
@@ -241,6 +252,7 @@ fn share_positions(group: &DescribeShareGroupOffsetsResponseGroup, missing: &mut
                 partition: partition.partition_index,
                 committed: if code.is_error() { -1 } else { partition.start_offset },
                 unfinished: Some(partition.lag).filter(|lag| *lag >= 0),
+                first_unfinished: shares::first_unfinished(partition),
                 ..Position::default()
             }));
         }

@@ -5,10 +5,12 @@
 mod error_remedies;
 mod facts;
 mod groups;
+mod members;
 #[cfg(test)]
 mod replay;
 mod resources;
 mod standstill;
+mod stops;
 #[cfg(test)]
 mod tests;
 mod transactions;
@@ -27,6 +29,7 @@ use crate::evidence::Brokers;
 use crate::snapshot::Snapshot;
 use crate::{Finding, checks};
 use facts::Facts;
+use members::Members;
 
 /// Findings of one check and severity beyond this number are only counted.
 const FINDINGS_MAX: usize = 30;
@@ -100,7 +103,8 @@ pub async fn diagnose(cluster: &Cluster, snapshot: &Snapshot, timeout: Duration)
     }
 }
 
-/// Returns the doctor's findings about `groups`, by group id, the most urgent first. `brokers` must be all of the cluster's.
+/// Returns the doctor's findings about `groups`, by group id, the most urgent first. A group that has any also gets the troubles of its
+/// members. `brokers` must be all of the cluster's.
 pub async fn diagnose_groups(brokers: Brokers<'_>, groups: Vec<Group>) -> HashMap<String, Vec<Finding>> {
     let (clients, transactions) =
         tokio::join!(brokers.clients(None), transactions::blocking(brokers, &groups));
@@ -112,10 +116,16 @@ pub async fn diagnose_groups(brokers: Brokers<'_>, groups: Vec<Group>) -> HashMa
         time_s: client::now_ms() / 1_000,
         ..Facts::default()
     };
-    let mut by_group = HashMap::<_, Vec<_>>::new();
-    for finding in evaluate(&facts) {
-        if let Some(id) = finding.subject.strip_prefix("group ") {
-            by_group.entry(id.to_owned()).or_default().push(finding);
+    let findings = evaluate(&facts);
+    let ids = findings.iter().filter_map(|it| it.subject.strip_prefix("group "));
+    let mut by_group: HashMap<String, Vec<Finding>> = ids.map(|id| (id.to_owned(), Vec::new())).collect();
+    for finding in &findings {
+        let ids: BTreeSet<&str> =
+            finding.groups.iter().map(String::as_str).chain(finding.subject.strip_prefix("group ")).collect();
+        for id in ids {
+            if let Some(own) = by_group.get_mut(id) {
+                own.push(finding.clone());
+            }
         }
     }
     by_group
@@ -142,8 +152,10 @@ fn brokers_of_topics(snapshot: &Snapshot) -> HashMap<String, HashSet<BrokerId>> 
 
 /// Returns the findings, the most urgent first.
 fn evaluate(facts: &Facts) -> Vec<Finding> {
+    let members = Members::new(facts);
     let mut findings =
-        [groups::evaluate(facts), troubles::evaluate(facts), resources::evaluate(facts)].concat();
+        [groups::evaluate(facts, &members), troubles::evaluate(facts, &members), resources::evaluate(facts)]
+            .concat();
     findings.sort_by_key(|finding| finding.severity);
     findings
 }

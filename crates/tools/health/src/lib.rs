@@ -26,6 +26,7 @@ pub use findings::{Area, Check, Finding, NodeReport, Severity, VOTER_SILENCE_MAX
 pub use inspect::inspect;
 pub use moves::AddedReplicas;
 pub use rules::{
-    Problem, blocked_groups, by_cause, evaluate, leaderless, offline_partitions, under_replicated_partitions,
+    Problem, blocked_groups, by_cause, by_client, evaluate, leaderless, offline_partitions,
+    under_replicated_partitions,
 };
 pub use snapshot::{Snapshot, fenced_brokers};

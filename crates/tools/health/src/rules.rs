@@ -4,6 +4,7 @@ mod causes;
 mod leadership;
 mod nodes;
 mod partitions;
+mod related;
 #[cfg(test)]
 mod tests;
 
@@ -11,6 +12,7 @@ pub use causes::{Problem, blocked_groups, by_cause, leaderless};
 pub(crate) use leadership::uneven_leadership;
 pub(crate) use partitions::topic_settings;
 pub use partitions::{offline_partitions, under_replicated_partitions};
+pub use related::by_client;
 
 use std::collections::HashSet;
 

@@ -36,7 +36,7 @@ async fn alter(
     let upsertions = request.upsertions.iter().map(|upsertion| ScramAlteration {
         user: Arc::from(&*upsertion.name),
         mechanism: upsertion.mechanism,
-        credential: credential(upsertion).map(Some),
+        credential: credential(&context, upsertion).map(Some),
     });
     let alterations: Vec<ScramAlteration> = deletions.chain(upsertions).collect();
     let altered = context.node.controller.alter_scram_credentials(&alterations).await;
@@ -63,7 +63,10 @@ fn mechanism(user: &str, id: i8) -> Result<ScramMechanism, ApiError> {
     ScramMechanism::from_id(id).ok_or_else(unknown)
 }
 
-fn credential(upsertion: &ScramCredentialUpsertion) -> Result<ScramCredential, ApiError> {
+fn credential(
+    context: &RequestContext,
+    upsertion: &ScramCredentialUpsertion,
+) -> Result<ScramCredential, ApiError> {
     let mechanism = mechanism(&upsertion.name, upsertion.mechanism)?;
     let unacceptable = |message: &str| Err(ApiError::new(ErrorCode::UnacceptableCredential, message));
     let iterations = upsertion.iterations;
@@ -74,7 +77,9 @@ fn credential(upsertion: &ScramCredentialUpsertion) -> Result<ScramCredential, A
         return unacceptable("Too many iterations");
     }
     // Kafka returns this error for an empty password.
-    let keys = mechanism.keys(&upsertion.salted_password).ok_or(ErrorCode::UnknownServerError)?;
+    let keys = mechanism
+        .keys(&upsertion.salted_password)
+        .ok_or_else(|| context.unknown_error("the salted password is empty"))?;
     Ok(ScramCredential {
         // Copy the salt instead of slicing the request, because the credential outlives it.
         salt: upsertion.salt.to_vec().into(),

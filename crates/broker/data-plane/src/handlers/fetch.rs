@@ -99,7 +99,7 @@ pub(super) fn handle(mut context: Context, input: Decoder) -> protocol::wire::Re
         return Ok(pipelined::handle(context, &request));
     }
     if !is_isolation_level(request.isolation_level) {
-        return Ok(context.reply(&refused_all(context.api_version, &request)));
+        return Ok(context.reply(&refused_all(&context, &request)));
     }
     let session = match begin_session(&context, &request) {
         Ok(session) => session,
@@ -152,10 +152,11 @@ fn start(mut fetch: Fetch, wait: Duration) -> Reply {
 
 /// Builds Kafka's response to an unknown isolation level. In versions with topic ids, it has only the
 /// top-level error.
-fn refused_all(version: i16, request: &FetchRequest) -> FetchResponse {
-    let error_code = ErrorCode::UnknownServerError.code();
+fn refused_all(context: &Context, request: &FetchRequest) -> FetchResponse {
+    let error = context.unknown_error(format!("isolation level {} does not exist", request.isolation_level));
+    let error_code = error.code();
     let mut responses = Vec::new();
-    let topics = if version < TOPIC_IDS_SINCE { request.topics.as_slice() } else { &[] };
+    let topics = if context.api_version < TOPIC_IDS_SINCE { request.topics.as_slice() } else { &[] };
     for topic in topics {
         let name = key_name(&topic.topic);
         for requested in &topic.partitions {
@@ -164,11 +165,8 @@ fn refused_all(version: i16, request: &FetchRequest) -> FetchResponse {
                 topic: Arc::clone(&name),
                 partition: requested.partition,
             };
-            let data = ReadOutcome::failed(ErrorCode::UnknownServerError).to_data(
-                requested.partition,
-                FetchIsolation::HighWatermark,
-                0,
-            );
+            let data =
+                ReadOutcome::failed(error).to_data(requested.partition, FetchIsolation::HighWatermark, 0);
             push(&mut responses, &key, data);
         }
     }

@@ -96,7 +96,7 @@ async fn remote_lookups(
                 if let LookupError::Remote(error) = &error {
                     tracing::warn!(partition = %partition.id(), %error, "failed to look up a timestamp in remote storage");
                 }
-                error.error_code()
+                context.keep_reason(model::ApiError::new(error.error_code(), error.to_string()))
             }),
             Err(_) => Err(ErrorCode::RequestTimedOut),
         };
@@ -154,7 +154,7 @@ fn answer(
     remote: &RemoteLookups,
 ) -> ListOffsetsResponse {
     if !is_isolation_level(request.isolation_level) {
-        return refused_all(request);
+        return refused_all(context, request);
     }
     let isolation = isolation(context, &request);
     let mut counts: HashMap<Str, HashMap<i32, usize>> = HashMap::new();
@@ -216,9 +216,10 @@ fn isolation(context: &RequestContext, request: &ListOffsetsRequest) -> FetchIso
 }
 
 /// Builds Kafka's response to an unknown isolation level.
-fn refused_all(request: ListOffsetsRequest) -> ListOffsetsResponse {
+fn refused_all(context: &RequestContext, request: ListOffsetsRequest) -> ListOffsetsResponse {
+    let error = context.unknown_error(format!("isolation level {} does not exist", request.isolation_level));
     let topics = request.topics.into_iter().map(|topic| {
-        let refuse = |requested| refused(requested, ErrorCode::UnknownServerError);
+        let refuse = |requested| refused(requested, error);
         let partitions = topic.partitions.iter().map(refuse).collect();
         ListOffsetsTopicResponse { name: topic.name, partitions, ..Default::default() }
     });

@@ -11,7 +11,7 @@ use model::{Offset, TopicPartition};
 use node::Node;
 
 use super::shares::{self, ShareProgress};
-use super::{local_replica, readable_offsets, wait_for};
+use super::{local_replica, readable_offsets, unassigned, wait_for};
 use crate::Groups;
 
 /// Topic, partition and offset.
@@ -36,7 +36,7 @@ impl Survey {
             let committed = group.offsets.iter().map(|(topic, index, _)| (topic, *index));
             let assigned =
                 group.owners.iter().flat_map(|owner| &owner.partitions).map(|(topic, index)| (topic, *index));
-            for (topic, index) in committed.chain(assigned) {
+            for (topic, index) in committed.chain(assigned).chain(unassigned(group, &image)) {
                 let replicas = image.topic(topic).and_then(|it| it.partition(index)).map(|it| &it.replicas);
                 if replicas.is_some_and(|replicas| !replicas.contains(&node.node_id)) {
                     remote.insert(TopicPartition { topic: Arc::clone(topic), partition: index });

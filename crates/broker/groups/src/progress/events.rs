@@ -63,6 +63,7 @@ fn departure(clients: &ClientTable, group_id: &str, left: &group::Departure) -> 
         eviction: left.eviction.map(str::to_owned),
         client_reason: client_reason.map(str::to_owned),
         is_failure: left.has_timed_out || has_overrun,
+        last_error: None,
     };
     // A graceful departure pauses no other consumer if the member was the last, or was in a share group.
     let is_disturbing = left.eviction.is_some() || has_overrun || !(left.members == 1 || left.is_share);

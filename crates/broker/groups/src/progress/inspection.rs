@@ -11,6 +11,7 @@ use network::peer::PeerPool;
 use node::{Node, clock};
 use parking_lot::Mutex;
 use protocol::diagnostics::{DiagnosticsRequest, VERSION};
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use super::unread;
@@ -20,7 +21,7 @@ use crate::lag::{local_replica, wait_for};
 pub const INSPECTION_SECTION: &str = "inspections";
 
 /// A round asks no more, so further queries are ignored.
-const QUERIES_MAX: usize = 1_000;
+pub(super) const QUERIES_MAX: usize = 1_000;
 /// The batches whose headers one request scans have about this size together, and at most [`PARTITION_BYTES_MAX`] in one partition.
 const SCANNED_BYTES_MAX: usize = 64 << 20;
 const PARTITION_BYTES_MAX: usize = 4 << 20;
@@ -79,7 +80,7 @@ impl Inspector {
         }
         let remote =
             by_broker.iter().filter(|(id, _)| **id != node.node_id).map(async |(id, (_, queries))| {
-                let inspections = self.ask(node, *id, queries).await.unwrap_or_default();
+                let inspections = self.ask(node, *id, INSPECTION_SECTION, queries).await.unwrap_or_default();
                 answers.lock().insert(*id, inspections);
             });
         let remote: Vec<_> = remote.collect();
@@ -102,12 +103,17 @@ impl Inspector {
         }
     }
 
-    /// Returns `None` if the broker fails, or is of release 0.4.
-    async fn ask(&self, node: &Node, broker: BrokerId, queries: &[Query]) -> Option<Vec<Inspection>> {
+    /// Returns an answer for each query, or `None` if the broker fails or lacks the section.
+    pub(super) async fn ask<A: DeserializeOwned>(
+        &self,
+        node: &Node,
+        broker: BrokerId,
+        section: &str,
+        queries: &[impl Serialize],
+    ) -> Option<Vec<A>> {
         let names =
             queries.iter().filter_map(|query| serde_json::to_string(query).ok()).map(Into::into).collect();
-        let request =
-            DiagnosticsRequest { section: INSPECTION_SECTION.into(), names, ..DiagnosticsRequest::default() };
+        let request = DiagnosticsRequest { section: section.into(), names, ..DiagnosticsRequest::default() };
         let response = self.0.broker(&node.image(), broker)?.send(VERSION, &request).await.ok()?;
         serde_json::from_slice(&response.body).ok()
     }
@@ -118,9 +124,11 @@ impl Inspector {
 /// # Errors
 /// A name is not a query.
 pub fn inspect(node: &Node, names: &[protocol::Str]) -> serde_json::Result<Vec<u8>> {
-    let queries: Vec<Query> =
-        names.iter().take(QUERIES_MAX).map(|name| serde_json::from_str(name)).collect::<Result<_, _>>()?;
-    serde_json::to_vec(&inspect_all(node, &queries))
+    serde_json::to_vec(&inspect_all(node, &parse_queries(names)?))
+}
+
+pub(super) fn parse_queries<Q: DeserializeOwned>(names: &[protocol::Str]) -> serde_json::Result<Vec<Q>> {
+    names.iter().take(QUERIES_MAX).map(|name| serde_json::from_str(name)).collect()
 }
 
 fn inspect_all(node: &Node, queries: &[Query]) -> Vec<Inspection> {

@@ -9,6 +9,7 @@ use parking_lot::Mutex;
 pub(crate) enum Part {
     Histories,
     Timelines,
+    TopicChanges,
     FetchPositions,
     Ranking,
     /// The timestamps of the groups' next records, for metrics.
@@ -17,7 +18,7 @@ pub(crate) enum Part {
     ChartTimestamps,
 }
 
-const PARTS: usize = 6;
+const PARTS: usize = 7;
 
 #[derive(Debug)]
 pub(crate) struct Memory {
@@ -34,8 +35,10 @@ impl Memory {
         let parts_in_32 = match part {
             Part::Histories => 14,
             Part::MetricTimestamps => 6,
-            Part::Timelines | Part::FetchPositions => 4,
+            Part::FetchPositions => 4,
+            Part::Timelines => 3,
             Part::Ranking | Part::ChartTimestamps => 2,
+            Part::TopicChanges => 1,
         };
         self.account.budget().share_bytes(Kind::Diagnosis) / 32 * parts_in_32
     }

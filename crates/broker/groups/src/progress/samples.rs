@@ -19,7 +19,7 @@ use timebase::{Monotonic, Now};
 
 use crate::Groups;
 use crate::group_cluster::GroupSettings;
-use crate::lag::Survey;
+use crate::lag::{Survey, unassigned};
 
 /// Samples groups as of one moment.
 pub(crate) struct Sampler<'a> {
@@ -56,7 +56,7 @@ impl<'a> Sampler<'a> {
                 .config
                 .get_int(keys::TRANSACTION_MAX_TIMEOUT_MS)
                 .into(),
-            topics: positions(group)
+            topics: positions(group, &self.image)
                 .into_iter()
                 .filter_map(|(name, partitions)| self.topic(group, name, partitions))
                 .collect(),
@@ -138,8 +138,11 @@ fn intended_wait_ms(settings: &GroupSettings<'_>) -> i64 {
     settings.long(group_entity::OTTLA_SHARE_DELIVERY_DELAY_MS).min(MS_MAX) + retries_ms
 }
 
-/// Returns the partitions that have a committed offset or an owner, by topic and index.
-fn positions(group: &GroupSnapshot) -> BTreeMap<&Arc<str>, BTreeMap<i32, PartitionSample>> {
+/// Returns the partitions that have a committed offset or an owner, or are unassigned, by topic and index.
+fn positions<'a>(
+    group: &'a GroupSnapshot,
+    image: &MetadataImage,
+) -> BTreeMap<&'a Arc<str>, BTreeMap<i32, PartitionSample>> {
     let mut topics = BTreeMap::<_, BTreeMap<_, PartitionSample>>::new();
     for (topic, index, offset) in group.offsets.iter().filter(|(.., offset)| offset.0 >= 0) {
         topics.entry(topic).or_default().entry(*index).or_default().committed = Some(offset.0);
@@ -148,6 +151,9 @@ fn positions(group: &GroupSnapshot) -> BTreeMap<&Arc<str>, BTreeMap<i32, Partiti
         for (topic, index) in &owner.partitions {
             topics.entry(topic).or_default().entry(*index).or_default().owner = Some(number);
         }
+    }
+    for (topic, index) in unassigned(group, image) {
+        topics.entry(topic).or_default().entry(index).or_default().is_unassigned = true;
     }
     topics
 }

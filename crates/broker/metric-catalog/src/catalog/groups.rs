@@ -48,6 +48,7 @@ metrics! {
     /// Sum of the group's committed offsets over the topic's partitions.
     GROUP_OFFSET_SUM = Gauge "kafka_consumergroup_current_offset_sum" ["consumergroup", "topic"];
     /// Offsets between the committed offset and the high watermark, including transaction markers but not deleted records.
+    /// A partition that no member owns counts from its start if it has no committed offset.
     GROUP_LAG = Gauge "kafka_consumergroup_lag" ["consumergroup", "topic", "partition"];
     /// Sum of the group's lag over the topic's partitions.
     GROUP_LAG_SUM = Gauge "kafka_consumergroup_lag_sum" ["consumergroup", "topic"];

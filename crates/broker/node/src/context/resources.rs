@@ -1,8 +1,8 @@
 //! A request's use of the memory budget and the compute pool.
 
 use std::future::Future;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, OnceLock};
 use std::task::{Context, Poll, Waker};
 
 use network::api_id::ApiId;
@@ -33,6 +33,8 @@ pub struct Resources {
     tenant: Arc<Tenant>,
     memory: Mutex<HandlerMemory>,
     is_offloaded: AtomicBool,
+    /// The reason for the response's first UNKNOWN_SERVER_ERROR. It is here because all clones of a context share this.
+    pub(super) unknown_error: OnceLock<Box<str>>,
 }
 
 #[derive(Debug, Default)]
@@ -49,7 +51,7 @@ struct HandlerMemory {
 impl Resources {
     pub fn new(tenant: &Arc<Tenant>) -> Arc<Self> {
         let (memory, is_offloaded) = (Mutex::default(), AtomicBool::new(false));
-        Arc::new(Self { tenant: Arc::clone(tenant), memory, is_offloaded })
+        Arc::new(Self { tenant: Arc::clone(tenant), memory, is_offloaded, unknown_error: OnceLock::new() })
     }
 
     /// Returns empty resources of the same connection, for work that outlives this request.

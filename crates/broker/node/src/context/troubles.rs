@@ -5,7 +5,7 @@ use model::ErrorCode;
 use protocol::wire::{ResponseError, Wire};
 use security::acl::{AccessRequest, Operation, ResourceType, Rule};
 
-use super::{RequestContext, routine_errors};
+use super::{RequestContext, fatal_errors, routine_errors};
 use crate::authorization::needed_operations;
 
 /// The distinct errors that are recorded per response.
@@ -50,8 +50,14 @@ impl RequestContext {
             noted.push(key);
             let failure = matches!(reason, Reason::RequestFailed | Reason::RetriableError)
                 .then(|| Failure { request: api.name(), error: code.name() });
-            let detail = if failure.is_some() { error.message } else { code.name() };
-            client.note(Occurrence { failure, ..Occurrence::new(reason, resource, &detail) });
+            let detail = match self.resources.unknown_error.get() {
+                Some(kept) if code == ErrorCode::UnknownServerError => &**kept,
+                _ if failure.is_some() => error.message,
+                _ => code.name(),
+            };
+            let occurrence = Occurrence::new(reason, resource, &detail);
+            let is_fatal = occurrence.is_fatal || fatal_errors::is_fatal(api, code);
+            client.note(Occurrence { failure, is_fatal, ..occurrence });
         });
     }
 
@@ -94,6 +100,7 @@ impl RequestContext {
                 (_, None) => f.write_str(first.title()),
             }
         });
-        self.note_trouble(Occurrence::new(Reason::Denied, resource, &needed));
+        let is_fatal = self.api_key.kafka().is_some_and(fatal_errors::is_essential);
+        self.note_trouble(Occurrence { is_fatal, ..Occurrence::new(Reason::Denied, resource, &needed) });
     }
 }

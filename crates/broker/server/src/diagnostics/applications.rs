@@ -59,8 +59,7 @@ pub(super) fn progress(
         names: &names,
         start: usize::try_from(start).unwrap_or(usize::MAX),
         entries_max,
-        may_see_group: &|group| is_visible(access, Resource::Group(group)),
-        may_see_topic: &|topic| is_visible(access, Resource::Topic(topic)),
+        may_see: &|resource| is_visible(access, resource),
     })
 }
 

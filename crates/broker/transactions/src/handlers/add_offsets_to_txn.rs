@@ -4,10 +4,9 @@
 //! Version 2 adds PRODUCER_FENCED.
 
 use std::ops::RangeInclusive;
-use std::sync::Arc;
 
 use coordinator::txn::{TransactionVersion, TxnRequest, TxnResponse};
-use model::{ErrorCode, ProducerEpoch, ProducerId, TopicPartition};
+use model::{ProducerEpoch, ProducerId, TopicPartition};
 use network::connection::Reply;
 use node::topics::CONSUMER_OFFSETS;
 use protocol::Decoder;
@@ -29,10 +28,10 @@ pub(super) fn handle(context: Context, input: Decoder) -> protocol::wire::Result
         partitions: vec![TopicPartition::new(CONSUMER_OFFSETS, partition)],
         client_version: TransactionVersion::V0,
     };
-    let service = Arc::clone(&context.service);
-    Ok(context.reply_later(async move {
+    Ok(context.clone().reply_later(async move {
+        let service = &context.service;
         let attempt = || async {
-            match replies::ask(&service, &request.transactional_id, add.clone()).await {
+            match replies::ask(&context, &request.transactional_id, add.clone()).await {
                 Ok(TxnResponse::AddPartitions(error)) | Err(error) => vec![error],
                 Ok(other) => vec![replies::unexpected(&other)],
             }
@@ -41,7 +40,10 @@ pub(super) fn handle(context: Context, input: Decoder) -> protocol::wire::Result
             .coordinator
             .retry_after_predecessor(&service.node, &request.transactional_id, attempt)
             .await;
-        let error = codes.first().copied().unwrap_or(ErrorCode::UnknownServerError);
+        let error = codes
+            .first()
+            .copied()
+            .unwrap_or_else(|| context.unknown_error("the coordinator returned no result"));
         let error_code = replies::error_for_version(version, PRODUCER_FENCED_SINCE, error).code();
         AddOffsetsToTxnResponse { error_code, ..AddOffsetsToTxnResponse::default() }
     }))

@@ -26,7 +26,7 @@ use protocol::{Decoder, UnknownTags, tags};
 use security::acl::ResourceType;
 
 use super::replies;
-use crate::{Context, Transactions, topic_ids};
+use crate::{Context, topic_ids};
 
 pub(super) const VERSIONS: RangeInclusive<i16> = 0..=5;
 const PRODUCER_FENCED_SINCE: i16 = 2;
@@ -77,7 +77,7 @@ async fn add(context: &Context, transaction: AddPartitionsToTxnTransaction) -> A
         if exists(&image, id) { ErrorCode::OperationNotAttempted } else { ErrorCode::UnknownTopicOrPartition }
     };
     let refused: Vec<ErrorCode> = partitions.iter().map(code).collect();
-    let attempt = || ask(service, version, &transaction, partitions.clone());
+    let attempt = || ask(context, version, &transaction, partitions.clone());
     let codes = if refused.iter().any(|code| *code != ErrorCode::OperationNotAttempted) {
         refused
     } else if version >= MANY_SINCE {
@@ -96,7 +96,7 @@ async fn add(context: &Context, transaction: AddPartitionsToTxnTransaction) -> A
 
 /// Submits one transaction to its coordinator, and returns one code per partition.
 async fn ask(
-    service: &Transactions,
+    context: &Context,
     version: i16,
     transaction: &AddPartitionsToTxnTransaction,
     partitions: Vec<TopicPartition>,
@@ -115,7 +115,7 @@ async fn ask(
         |topic: &AddPartitionsToTxnTopic| Some((topic.name.clone(), topic_ids::decode(&topic.unknown_tags)?));
     let topics = transaction.topics.iter().filter_map(with_id).collect();
     let request = TxnRequest::WithTopicIds { producer_id: producer.0, topics, request: Box::new(request) };
-    let error = match replies::ask(service, &transaction.transactional_id, request).await {
+    let error = match replies::ask(context, &transaction.transactional_id, request).await {
         Ok(TxnResponse::VerifyPartitions(codes)) => return codes,
         Ok(TxnResponse::AddPartitions(error)) | Err(error) => error,
         Ok(other) => replies::unexpected(&other),

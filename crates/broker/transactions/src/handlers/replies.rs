@@ -1,8 +1,6 @@
 //! Helpers shared by the transaction handlers: waiting for the coordinator, and mapping errors for old
 //! clients.
 
-use std::sync::Arc;
-
 use coordinator::runtime::Submitted;
 use coordinator::txn::{TxnRequest, TxnResponse};
 use diagnosis::clients::Resource;
@@ -11,7 +9,6 @@ use network::connection::Reply;
 use protocol::{Message, Str};
 
 use crate::Context;
-use crate::Transactions;
 
 /// A shard's response, or the coordinator's error if the shard gave none.
 pub(super) type Outcome = Result<TxnResponse, ErrorCode>;
@@ -27,25 +24,23 @@ pub(super) fn answer<S: Message>(
     let submitted = context.service.coordinator.submit(&transactional_id, request.clone());
     match submitted {
         Submitted::Done(outcome) if !is_out_of_ids(&outcome) => context.reply(&respond(outcome)),
-        submitted => {
-            let service = Arc::clone(&context.service);
-            context.reply_later(async move {
-                let first = submitted.outcome(service.coordinator.commit_timeout_ms()).await;
-                respond(if is_out_of_ids(&first) {
-                    ask(&service, &transactional_id, request).await
-                } else {
-                    first
-                })
+        submitted => context.clone().reply_later(async move {
+            let first = context.outcome(submitted, context.service.coordinator.commit_timeout_ms()).await;
+            respond(if is_out_of_ids(&first) {
+                ask(&context, &transactional_id, request).await
+            } else {
+                first
             })
-        }
+        }),
     }
 }
 
 /// Submits a request to the coordinator. If it has run out of producer ids, refills them and retries.
-pub(super) async fn ask(service: &Transactions, transactional_id: &str, request: TxnRequest) -> Outcome {
+pub(super) async fn ask(context: &Context, transactional_id: &str, request: TxnRequest) -> Outcome {
+    let service = &context.service;
     loop {
         let submitted = service.coordinator.submit(transactional_id, request.clone());
-        let outcome = submitted.outcome(service.coordinator.commit_timeout_ms()).await;
+        let outcome = context.outcome(submitted, service.coordinator.commit_timeout_ms()).await;
         if !is_out_of_ids(&outcome) {
             return outcome;
         }

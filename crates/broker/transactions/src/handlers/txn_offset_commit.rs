@@ -10,7 +10,6 @@
 //! Nonexistent partitions are rejected without consulting the group, and come first in the response.
 
 use std::ops::RangeInclusive;
-use std::sync::Arc;
 
 use coordinator::WriteError;
 use coordinator::group::{CommitOffsets, GroupRequest, GroupResponse, Membership, OffsetToCommit};
@@ -99,14 +98,14 @@ pub(super) fn handle(mut context: Context, input: Decoder) -> protocol::wire::Re
         let submitted = context.service.groups.submit(&group_id, commit);
         return Ok(replies::answer(context, submitted, respond));
     };
-    let service = Arc::clone(&context.service);
-    Ok(context.reply_later(async move {
+    Ok(context.clone().reply_later(async move {
+        let service = &context.service;
         let codes = service.verify(&verification).await;
         if let Some(code) = codes.into_iter().find(|code| *code != ErrorCode::None) {
             return respond(Err(WriteError(code).coordinator_error()));
         }
         let submitted = service.groups.submit(&group_id, commit);
-        respond(submitted.outcome(service.groups.commit_timeout_ms()).await)
+        respond(context.outcome(submitted, service.groups.commit_timeout_ms()).await)
     }))
 }
 

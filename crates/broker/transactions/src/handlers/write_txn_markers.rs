@@ -20,7 +20,7 @@ use protocol::{Decoder, Str, UnknownTags};
 use tokio::time::Instant;
 
 use crate::markers::{AppendedMarker, TransactionEnd};
-use crate::{Context, Transactions, topic_ids};
+use crate::{Context, topic_ids};
 
 pub(super) const VERSIONS: RangeInclusive<i16> = 0..=2;
 
@@ -30,8 +30,7 @@ type Topic = (Str, Vec<(i32, Result<AppendedMarker, ErrorCode>)>);
 pub(super) fn handle(context: Context, input: Decoder) -> protocol::wire::Result<Reply> {
     let request: WriteTxnMarkersRequest = context.decode(input)?;
     // Append all markers in connection order before waiting for any of them.
-    let appended: Vec<_> =
-        request.markers.into_iter().map(|marker| append(&context.service, marker)).collect();
+    let appended: Vec<_> = request.markers.into_iter().map(|marker| append(&context, marker)).collect();
     let timeout = context.node.config.get_duration(keys::REQUEST_TIMEOUT_MS);
     let deadline = Instant::now() + timeout;
     Ok(context.reply_later(async move {
@@ -44,7 +43,7 @@ pub(super) fn handle(context: Context, input: Decoder) -> protocol::wire::Result
 }
 
 /// Appends one producer's markers. As in Kafka, topics without partitions are omitted from the result.
-fn append(service: &Transactions, marker: WritableTxnMarker) -> (i64, Vec<Topic>) {
+fn append(context: &Context, marker: WritableTxnMarker) -> (i64, Vec<Topic>) {
     let outcome =
         if marker.transaction_result { TransactionMarker::Commit } else { TransactionMarker::Abort };
     let end = TransactionEnd {
@@ -59,9 +58,9 @@ fn append(service: &Transactions, marker: WritableTxnMarker) -> (i64, Vec<Topic>
             let id = TopicPartition::new(name, index);
             // Negative transaction versions do not exist.
             if end.transaction_version < 0 {
-                return (index, Err(ErrorCode::UnknownServerError));
+                return (index, Err(context.unknown_error("the transaction version is negative")));
             }
-            (index, service.append_marker(&id, topic_id, end))
+            (index, context.service.append_marker(&id, topic_id, end))
         };
         let partitions = topic.partition_indexes.iter().map(|index| append(*index)).collect();
         (topic.name.clone(), partitions)

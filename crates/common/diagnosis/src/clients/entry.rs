@@ -18,6 +18,10 @@ const RETRIES_MIN: u64 = 10;
 const STALE_S: u32 = 60;
 /// A transaction may stay open for this long after its producer has gone, so the producer is remembered.
 const TRANSACTIONAL_S: u32 = 3_600;
+/// A departure is reported with an error of at most this long before, which covers the session timeout of a client that crashed.
+const LAST_ERROR_S: u32 = 120;
+/// The table's clock counts whole seconds, and advances only about once a second.
+const CLOCK_SLACK_S: u32 = 2;
 
 /// One occurrence of a trouble.
 #[derive(Clone, Copy)]
@@ -29,6 +33,8 @@ pub struct Occurrence<'a> {
     pub amount: u64,
     /// Formatted at most once a second.
     pub detail: &'a dyn std::fmt::Display,
+    /// See [`Trouble::is_fatal`].
+    pub is_fatal: bool,
 }
 
 impl std::fmt::Debug for Occurrence<'_> {
@@ -40,7 +46,8 @@ impl std::fmt::Debug for Occurrence<'_> {
 impl<'a> Occurrence<'a> {
     #[must_use]
     pub fn new(reason: Reason, resource: Resource<&'a str>, detail: &'a dyn std::fmt::Display) -> Self {
-        Self { reason, resource, failure: None, amount: 0, detail }
+        let is_fatal = matches!(reason, Reason::AuthenticationFailed | Reason::JoinRefused | Reason::Fenced);
+        Self { reason, resource, failure: None, amount: 0, detail, is_fatal }
     }
 
     #[must_use]
@@ -85,9 +92,26 @@ struct TroubleEntry {
     detail: Box<str>,
     first_at: u32,
     last_at: u32,
+    is_fatal: bool,
 }
 
 impl TroubleEntry {
+    fn report(&self, now: u32) -> Trouble {
+        Trouble {
+            reason: self.reason,
+            resource: self.resource.map(str::to_owned),
+            failure: self
+                .failure
+                .map(|it| Failure { request: it.request.to_owned(), error: it.error.to_owned() }),
+            count: self.count,
+            largest: self.largest,
+            detail: self.detail.to_string(),
+            first_s_ago: now.saturating_sub(self.first_at),
+            last_s_ago: now.saturating_sub(self.last_at),
+            is_fatal: self.is_fatal,
+        }
+    }
+
     fn is_reported(&self) -> bool {
         self.reason != Reason::RetriableError
             || (self.count >= RETRIES_MIN && self.last_at.saturating_sub(self.first_at) >= RETRIES_S)
@@ -136,7 +160,7 @@ impl Entry {
     }
 
     pub(super) fn note(&mut self, now: u32, occurrence: Occurrence<'_>) {
-        let Occurrence { reason, resource, failure, amount, detail } = occurrence;
+        let Occurrence { reason, resource, failure, amount, detail, is_fatal } = occurrence;
         if reason == Reason::Throttled {
             self.throttled_ms.add(now, amount);
         }
@@ -151,6 +175,7 @@ impl Entry {
                 trouble.detail = detail();
             }
             trouble.count += 1;
+            trouble.is_fatal |= is_fatal;
             trouble.largest = trouble.largest.max(amount);
             trouble.last_at = now;
             return;
@@ -173,7 +198,22 @@ impl Entry {
             detail: detail(),
             first_at: now,
             last_at: now,
+            is_fatal,
         });
+    }
+
+    /// See [`ClientTable::last_error`](super::ClientTable::last_error).
+    pub(super) fn last_error(&self, group_id: &str, left_at: u32) -> Option<Trouble> {
+        let errors = self.troubles.iter().filter(|it| {
+            let is_of_another_group =
+                matches!(&it.resource, Resource::Group(id) if **id != *truncate(group_id));
+            it.reason.is_error()
+                && it.is_reported()
+                && !is_of_another_group
+                && it.first_at <= left_at + CLOCK_SLACK_S
+                && left_at <= it.last_at + LAST_ERROR_S
+        });
+        errors.map(|it| it.report(left_at)).min_by_key(Trouble::last_error_order)
     }
 
     pub(super) fn resolve(&mut self, reason: Reason) {
@@ -209,18 +249,6 @@ impl Entry {
             read_s_ago: it.read_at.map(|at| now.saturating_sub(at)),
             has_unfetched: false,
         };
-        let trouble = |it: &TroubleEntry| Trouble {
-            reason: it.reason,
-            resource: it.resource.map(str::to_owned),
-            failure: it
-                .failure
-                .map(|it| Failure { request: it.request.to_owned(), error: it.error.to_owned() }),
-            count: it.count,
-            largest: it.largest,
-            detail: it.detail.to_string(),
-            first_s_ago: now.saturating_sub(it.first_at),
-            last_s_ago: now.saturating_sub(it.last_at),
-        };
         let [_, new_producers @ ..] = self.producers.counts_at(now);
         Client {
             identity,
@@ -232,7 +260,7 @@ impl Entry {
             throttled_ms_per_minute: self.throttled_ms.per_minute(now),
             transactional_id: self.transactional_id.to_string(),
             topics: self.topics.iter().map(topic).collect(),
-            troubles: self.troubles.iter().filter(|it| it.is_reported()).map(trouble).collect(),
+            troubles: self.troubles.iter().filter(|it| it.is_reported()).map(|it| it.report(now)).collect(),
         }
     }
 }

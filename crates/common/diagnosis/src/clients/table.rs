@@ -13,7 +13,7 @@ use std::sync::{Arc, Weak};
 use parking_lot::Mutex;
 
 use super::entry::{Entry, Occurrence};
-use super::{Client, Fetched, Fetches, INTERVAL_S, Identity, Reason, TopicName, truncate};
+use super::{Client, Fetched, Fetches, INTERVAL_S, Identity, Reason, TopicName, Trouble, truncate};
 
 const CLIENTS_MAX: usize = 2048;
 /// The traffic of an evicted client is ignored for up to this long, so that a broker with too many clients does not evict on every request.
@@ -62,6 +62,24 @@ impl ClientTable {
         let entries = self.entries.lock();
         let mut found = of_any_user(&entries, &partial)
             .filter_map(|(_, it)| it.lock().positions.report(now, topic, partition));
+        found.next().filter(|_| found.next().is_none())
+    }
+
+    /// Returns the error that a client got just before it left `group_id`, `left_s_ago`. Its ages count back from that departure.
+    /// Returns `None` if several users with this address and id got one.
+    #[must_use]
+    pub fn last_error(
+        &self,
+        address: IpAddr,
+        client_id: &str,
+        group_id: &str,
+        left_s_ago: u32,
+    ) -> Option<Trouble> {
+        let partial = Identity::new(address, client_id, "");
+        let left_at = self.now.load(Relaxed).saturating_sub(left_s_ago);
+        let entries = self.entries.lock();
+        let mut found =
+            of_any_user(&entries, &partial).filter_map(|(_, it)| it.lock().last_error(group_id, left_at));
         found.next().filter(|_| found.next().is_none())
     }
 
@@ -331,6 +349,24 @@ mod tests {
         };
         assert_eq!(troubles(&mut (0..100)), 1);
         assert_eq!(troubles(&mut (0..20).chain(60..80).chain(120..140)), 0, "three failovers");
+    }
+
+    #[test]
+    fn the_last_error_precedes_the_departure_and_is_not_that_of_another_group() {
+        let table: Arc<ClientTable> = Arc::default();
+        let connection = connect(&table, 1, "a");
+        table.advance(100);
+        connection.note(Occurrence { is_fatal: true, ..refused("fatal") });
+        table.advance(103);
+        connection.note(refused("later"));
+        connection.note(Occurrence::new(Reason::JoinRefused, Resource::Group("other"), &""));
+        connection.note(Occurrence::new(Reason::Throttled, Resource::Cluster, &""));
+        table.advance(400);
+        let before = |left_at: u32| {
+            let error = table.last_error([10, 0, 0, 1].into(), "a", "g", 400 - left_at)?;
+            Some((error.resource.parts().1.to_owned(), error.last_s_ago))
+        };
+        assert_eq!([before(90), before(105), before(300)], [None, Some(("fatal".to_owned(), 5)), None]);
     }
 
     #[test]

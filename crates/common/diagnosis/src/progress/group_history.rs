@@ -2,6 +2,7 @@
 
 use std::collections::HashMap;
 
+use super::first_stops::FirstStops;
 use super::history::{Context, Habits, History};
 use super::verdict::{Life, Verdicts};
 use super::{
@@ -49,6 +50,7 @@ pub struct GroupHistory {
     /// The topics with offsets that the last members did not subscribe to.
     former_topics: Vec<u64>,
     life: Life,
+    first_stops: FirstStops,
     /// When the group last had a member, or an offset moved.
     active_at: Option<i64>,
     /// Since when the running group has not been overdue.
@@ -94,7 +96,10 @@ impl GroupHistory {
     #[must_use]
     pub fn bytes(&self) -> usize {
         let departure = self.departure.as_ref().map_or(0, |it| size_of_val(&**it) + it.0.text_bytes());
-        Self::bytes_of(self.partitions.capacity()) + departure + size_of_val(&*self.former_topics)
+        Self::bytes_of(self.partitions.capacity())
+            + departure
+            + size_of_val(&*self.former_topics)
+            + self.first_stops.bytes()
     }
 
     /// Estimates [`Self::bytes`] after `sample` has been observed.
@@ -209,12 +214,24 @@ impl GroupHistory {
         }
         self.keep_absent(previous, sample.time_ms, detail);
         self.observe_life(sample, has_consumer, was_absent);
+        if !self.first_stops.is_empty() || self.partitions.iter().any(|(_, it)| it.stands_still()) {
+            let current = self.verdicts(sample);
+            self.first_stops.observe(&current, sample.time_ms);
+        }
         jumps
     }
 
     /// Returns the state of each partition. `sample` supplies the members, and the offsets of partitions without a history.
     #[must_use]
     pub fn report(&self, sample: &GroupSample) -> Group {
+        let mut group = self.verdicts(sample);
+        self.first_stops.apply(&mut group, sample.time_ms);
+        group.sort_partitions();
+        group
+    }
+
+    /// Judges the partitions by the current evidence alone.
+    fn verdicts(&self, sample: &GroupSample) -> Group {
         let history = |topic: &TopicSample, partition: &PartitionSample| self.history(topic, partition);
         let is_former = |topic: &TopicSample| self.is_former(sample, topic);
         let last_departure = self

@@ -114,6 +114,8 @@ pub(super) struct History {
     pub(super) has_finished: bool,
     /// Whether two samples in a row have found the committed offset beyond the end.
     pub(super) is_past_end: bool,
+    /// Whether the partition was unassigned, and has had neither an owner nor a commit since.
+    is_unassigned: bool,
     /// The starts of the previous and the current rate period.
     periods: [Point; 2],
     start_moved_at: Option<i64>,
@@ -182,6 +184,7 @@ impl History {
             previous_delay_ms: 0,
             has_finished: false,
             is_past_end: false,
+            is_unassigned: false,
             periods: [Point { time_ms: context.time_ms, position, end: log.end }; 2],
             start_moved_at: None,
             skipped: 0,
@@ -219,7 +222,10 @@ impl History {
         let is_unblocked = last.is_at_stable_end()
             && last.waited_ms() > last.patience_ms()
             && self.stable_end() > last.stable_end();
-        let resumes = is_active && (!last.is_active() || is_unblocked || context.is_released);
+        self.is_unassigned =
+            sample.is_unassigned || (last.is_unassigned && sample.owner.is_none() && !has_moved);
+        let is_assigned = last.is_unassigned && !self.is_unassigned;
+        let resumes = is_active && (!last.is_active() || is_unblocked || is_assigned || context.is_released);
         let mut unfetched = None;
         if has_moved {
             unfetched = self.unfetched_jump(&last, context).or(self.count_skipped(&last));
@@ -306,8 +312,9 @@ impl History {
         self.moved_after = last.time_ms;
         self.moved_at = Some(now);
         self.departures = context.departures;
-        // The time for which a group had no members says nothing about their pace.
-        let waited_ms = if context.has_consumer && !last.is_active() { 0 } else { last.waited_ms() };
+        // The time for which a partition had no consumer says nothing about its pace.
+        let had_no_consumer = last.is_unassigned || (context.has_consumer && !last.is_active());
+        let waited_ms = if had_no_consumer { 0 } else { last.waited_ms() };
         self.habits.commit_wait_ms = waited_ms.max(last.habits.commit_wait_ms / 2);
         let was_behind = waited_ms > 0 || self.position < last.log.end;
         let took_ms = if was_behind { waited_ms + now - last.time_ms } else { 0 };

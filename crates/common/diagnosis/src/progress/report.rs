@@ -1,5 +1,7 @@
 //! A coordinator's report about its groups. Fields that release 0.4 lacks have defaults.
 
+use std::cmp::Reverse;
+
 use serde::{Deserialize, Serialize};
 
 use super::{ExpectedDelay, Member};
@@ -26,6 +28,8 @@ pub enum State {
     Behind,
     /// The offset does not move, which may be on purpose.
     Waiting,
+    /// The members subscribe to the topic, but none of them owns the partition.
+    Unassigned,
     /// The partition is assigned and has no committed offset, so its lag is unknown.
     Uncommitted,
     #[default]
@@ -51,6 +55,7 @@ impl State {
             Self::Stopped => "stopped",
             Self::Behind => "behind",
             Self::Waiting => "waiting",
+            Self::Unassigned => "unassigned",
             Self::Uncommitted => "uncommitted",
             Self::Reading => "reading",
             Self::Idle => "idle",
@@ -76,6 +81,8 @@ pub enum Cause {
     Fetched,
     /// Its fetches advance.
     Reads,
+    /// There is no consumer, because the partition is [`State::Unassigned`].
+    NoOwner,
     /// Its fetches are unknown, or cannot be told from those of another consumer.
     #[serde(other)]
     Unmatched,
@@ -146,6 +153,10 @@ pub struct Partition {
     pub fetched: Option<(i64, i64)>,
     /// Set for [`Cause::Fails`] and [`Cause::Repeats`].
     pub repeats: Option<Repeats>,
+    /// Whether it was seen to stand still before the other partitions of its owner.
+    pub has_stopped_first: bool,
+    /// The age of `cause` and `repeats`, if they are kept from an earlier sample.
+    pub evidence_ms_ago: Option<i64>,
     pub has_open_transaction: bool,
     /// The committed offset, if it lies beyond `end`.
     pub past_end: Option<i64>,
@@ -183,6 +194,14 @@ impl Partition {
 pub struct Rank(u8, State);
 
 impl Group {
+    /// Sorts the worst partition first. Of those that stand still alike, that is the one that has done so for longest.
+    pub(super) fn sort_partitions(&mut self) {
+        self.partitions.sort_by_key(|it| {
+            let standstill = it.cause.map(|_| (it.has_stopped_first, it.waited_ms, it.behind_ms));
+            (it.state, it.is_note, it.cause.is_none(), it.cause, Reverse((it.lost, standstill, it.records)))
+        });
+    }
+
     /// Returns `None` for a group without members about which there is nothing to say.
     #[must_use]
     pub fn rank(&self) -> Option<Rank> {

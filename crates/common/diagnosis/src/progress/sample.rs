@@ -76,7 +76,7 @@ pub struct TopicSample {
     pub retention_bytes: Option<i64>,
     /// Whether an offset may lack a record, because the topic is compacted or the cluster has transactions.
     pub may_have_gaps: bool,
-    /// Those with a committed offset or an owner.
+    /// Those that have a committed offset or an owner, or are unassigned.
     pub partitions: Vec<PartitionSample>,
 }
 
@@ -92,6 +92,8 @@ pub struct PartitionSample {
     pub share_start: Option<i64>,
     /// An index into the group's members.
     pub owner: Option<usize>,
+    /// Whether the members subscribe to the topic, and a finished rebalance has given the partition to none of them.
+    pub is_unassigned: bool,
     /// The answer to a [`Question`](super::Question), if one was asked and answered.
     pub inspection: Option<Box<Inspection>>,
 }

@@ -36,10 +36,17 @@ struct Progress {
     /// Since when it fetches from its committed offset again, every second.
     repeats_since: Option<i64>,
     skip: Option<Skip>,
+    is_unassigned: bool,
 }
 
 fn at(offset: i64) -> Progress {
-    Progress { committed: Some(offset), fetched: Some(offset), repeats_since: None, skip: None }
+    Progress {
+        committed: Some(offset),
+        fetched: Some(offset),
+        repeats_since: None,
+        skip: None,
+        is_unassigned: false,
+    }
 }
 
 impl World {
@@ -65,7 +72,8 @@ impl World {
             index,
             log: Some(self.start..now.min(self.end_max)),
             committed: it.committed,
-            owner: (self.has_members && self.is_subscribed).then_some(0),
+            owner: (self.has_members && self.is_subscribed && !it.is_unassigned).then_some(0),
+            is_unassigned: it.is_unassigned,
             ..PartitionSample::default()
         };
         let topic = TopicSample {
@@ -265,6 +273,50 @@ fn a_standstill_is_judged_by_the_fetches_and_the_other_partitions() {
     assert_eq!(said(&stalled, &stalled), [Warning(Stuck, Some(Halted))]);
     assert_eq!(said(&reading, &reading), [Note(Waiting, Some(Reads))]);
     assert_eq!(said(&unmatched, &at), [Note(Waiting, Some(Unmatched))]);
+}
+
+#[test]
+fn the_partition_that_stopped_first_keeps_its_evidence_while_its_member_exists() {
+    // The second partition fails from 600 on. At 1,500 the consumer stops altogether, and at 3,000 it leaves.
+    let (reports, _) = run(60, HOUR, &|now, it| {
+        let repeats_since = (601..1_500).contains(&now).then_some(600);
+        let failing = Progress { fetched: Some(now.min(1_500)), repeats_since, ..at(now.min(600)) };
+        it.partitions = vec![at(now.min(1_500)), failing];
+        it.has_members = now < 3_000;
+    });
+    let worst = |minute: usize| {
+        let it = &reports[minute].partitions[0];
+        (it.partition, it.cause, it.has_stopped_first, it.evidence_ms_ago.is_some())
+    };
+    assert_eq!(worst(24), (1, Some(Fails), true, false));
+    assert!((25..50).all(|minute| worst(minute) == (1, Some(Fails), true, true)));
+    assert_eq!(reports[49].partitions[0].repeats, reports[24].partitions[0].repeats);
+    assert_eq!(reports[49].partitions[1].cause, Some(Halted));
+    assert!(reports[50].partitions.iter().all(|it| !it.has_stopped_first && it.cause != Some(Fails)));
+}
+
+#[test]
+fn partitions_that_stop_together_have_no_first() {
+    let (reports, _) = run(60, HOUR, &|now, it| it.partitions = vec![at(now.min(600)); 2]);
+    assert_eq!(reports[59].partitions[0].cause, Some(Halted));
+    assert!(reports.iter().flat_map(|it| &it.partitions).all(|it| !it.has_stopped_first));
+}
+
+#[test]
+fn an_unassigned_partition_is_a_warning_once_every_library_would_have_noticed_it() {
+    let assigned_at = |time: i64| {
+        findings(HOUR, move |now, it| {
+            let unassigned = Progress { committed: None, fetched: None, is_unassigned: true, ..at(0) };
+            // Its new owner fetches at once, and commits a minute later.
+            let assigned = Progress { committed: (now >= time + 60).then_some(now), ..at(now) };
+            it.partitions = vec![at(now), if now < time { unassigned } else { assigned }];
+            it.event_age = HOUR;
+        })
+    };
+    let note = Note(Unassigned, Some(NoOwner));
+    assert_eq!(assigned_at(60), []);
+    assert_eq!(assigned_at(600), [note]);
+    assert_eq!(assigned_at(DAY), [note, Warning(Unassigned, Some(NoOwner))]);
 }
 
 #[test]

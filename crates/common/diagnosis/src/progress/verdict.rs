@@ -4,17 +4,18 @@
 //! *note* whenever a harmless cause fits the same evidence. If the group has an expected delay, being overdue is enough, and no cause of
 //! a longer delay is harmless.
 
-use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 use super::history::{Fetching, Habits, History};
 use super::{
-    Cause, ExpectedDelay, FAR_BEHIND_MS, Group, GroupSample, HOUR_MS, Partition, PartitionSample, State,
-    TopicSample,
+    Cause, ExpectedDelay, FAR_BEHIND_MS, Group, GroupSample, HOUR_MS, MINUTE_MS, Partition, PartitionSample,
+    State, TopicSample,
 };
 
 /// A group without a commit for this long is not even a nightly job.
 const ABANDONED_MS: i64 = 26 * HOUR_MS;
+/// The longest that a library takes to notice new partitions by default, which is Sarama's ten minutes, and time for the rebalance.
+const METADATA_AGE_MS_MAX: i64 = 11 * MINUTE_MS;
 /// Commits within this time of each other may belong to one round.
 const TOGETHER_MS: i64 = 30_000;
 /// A consumer falls behind if its deficit exceeds this share of what arrives in its overdue partitions, and this many offsets in the
@@ -114,7 +115,7 @@ impl<'a> Verdicts<'a> {
         Self { sample, life, history, consumers, is_rebalancing: sample.is_in_long_rebalance() }
     }
 
-    /// `is_former` returns whether the group has stopped subscribing to a topic.
+    /// Returns a report with unsorted partitions. `is_former` returns whether the group has stopped subscribing to a topic.
     pub(super) fn report(&self, is_former: &dyn Fn(&TopicSample) -> bool) -> Group {
         let sample = self.sample;
         let mut partitions = Vec::new();
@@ -129,6 +130,9 @@ impl<'a> Verdicts<'a> {
                         Partition { state: State::Unsubscribed, lost: 0, ..offsets(topic, partition) }
                     }
                     Some(history) => self.followed(Case { topic, partition, history, consumer, habits }),
+                    None if partition.is_unassigned => {
+                        Partition { state: State::Unassigned, ..offsets(topic, partition) }
+                    }
                     None => {
                         unfollowed.extend(
                             partition
@@ -162,9 +166,6 @@ impl<'a> Verdicts<'a> {
         if sample.expected_delay == ExpectedDelay::Muted {
             partitions.iter_mut().for_each(|partition| partition.is_note = true);
         }
-        partitions.sort_by_key(|it| {
-            (it.state, it.is_note, it.cause.is_none(), it.cause, Reverse((it.lost, it.records)))
-        });
         let read = partitions.iter().filter(|partition| partition.state != State::Unsubscribed);
         Group {
             id: sample.id.clone(),
@@ -244,6 +245,7 @@ impl<'a> Verdicts<'a> {
     ///
     /// | Facts | State |
     /// |---|---|
+    /// | No member owns it | unassigned, with a cause once it is far behind |
     /// | Records, but no commit | uncommitted, with a cause if its consumer repeats or has stopped its fetches |
     /// | No active consumer, records are unread, and the last commit was over a day ago | stopped |
     /// | Records were deleted that the consumer has not fetched | lost |
@@ -259,8 +261,16 @@ impl<'a> Verdicts<'a> {
         let has_unread = history.records > 0 || has_lost;
         let is_far_behind =
             history.is_overdue() && (self.has_expectation() || history.behind_ms() >= FAR_BEHIND_MS);
-        let standstill =
-            (is_far_behind && is_active && history.stands_still()).then(|| self.standstill(case)).flatten();
+        let stands_still = is_far_behind && is_active && history.stands_still();
+        if case.partition.is_unassigned {
+            let may_be_noticed = history.waited_ms() <= METADATA_AGE_MS_MAX && !self.has_expectation();
+            return Verdict {
+                state: State::Unassigned,
+                cause: stands_still.then_some(Cause::NoOwner),
+                is_note: stands_still && may_be_noticed && !has_lost,
+            };
+        }
+        let standstill = stands_still.then(|| self.standstill(case)).flatten();
         // A partition stays active for a while after its consumer has left, because that may be a restart.
         let is_present = is_active && !self.life.has_left;
         let present = |state: State| if is_present { state.into() } else { self.absent(state) };

@@ -3,7 +3,7 @@
 use std::fmt;
 use std::sync::Arc;
 
-use model::{ErrorCode, Offset};
+use model::{ApiError, ErrorCode, Offset};
 use tokio::sync::oneshot;
 
 use crate::PartitionWriter;
@@ -18,8 +18,8 @@ pub enum Submitted<Response> {
 
 /// A response, and the log end offset that must be committed before it is sent.
 pub(super) type Answer<Response> = (Response, Option<Offset>);
-pub(super) type AnswerSender<Response> = oneshot::Sender<Result<Answer<Response>, ErrorCode>>;
-type AnswerReceiver<Response> = oneshot::Receiver<Result<Answer<Response>, ErrorCode>>;
+pub(super) type AnswerSender<Response> = oneshot::Sender<Result<Answer<Response>, ApiError>>;
+type AnswerReceiver<Response> = oneshot::Receiver<Result<Answer<Response>, ApiError>>;
 
 /// A response that waits for the shard, for replication, or for both.
 pub struct Pending<Response> {
@@ -32,6 +32,8 @@ enum State<Response> {
     Asked(AnswerReceiver<Response>),
     /// The shard has responded, but its records are not committed yet.
     Answered(Response, Offset),
+    /// The write has failed with a message, for which [`Submitted::Done`] has no room.
+    Failed(ApiError),
 }
 
 impl<Response> Pending<Response> {
@@ -41,6 +43,10 @@ impl<Response> Pending<Response> {
 
     pub(super) fn answered(writer: Arc<dyn PartitionWriter>, response: Response, end: Offset) -> Self {
         Self { writer, state: State::Answered(response, end) }
+    }
+
+    pub(super) fn failed(writer: Arc<dyn PartitionWriter>, error: ApiError) -> Self {
+        Self { writer, state: State::Failed(error) }
     }
 
     /// Returns whether the shard has yet to respond. It has kept nothing of the request then, except copies.
@@ -53,10 +59,11 @@ impl<Response> Pending<Response> {
     /// is unbounded; the wait for replication is limited to `commit_timeout_ms`.
     ///
     /// # Errors
-    /// The error code for the client if the shard was dropped, or the records were not appended or not
-    /// committed in time.
-    pub async fn outcome(self, commit_timeout_ms: u64) -> Result<Response, ErrorCode> {
+    /// The error for the client if the shard was dropped, or the records were not appended or not
+    /// committed in time. UNKNOWN_SERVER_ERROR has a message.
+    pub async fn outcome(self, commit_timeout_ms: u64) -> Result<Response, ApiError> {
         let (response, end) = match self.state {
+            State::Failed(error) => return Err(error),
             State::Answered(response, end) => (response, Some(end)),
             // The shard was dropped with the leadership.
             State::Asked(receiver) => receiver.await.map_err(|_| ErrorCode::NotCoordinator)??,
@@ -70,14 +77,14 @@ impl<Response> Pending<Response> {
 }
 
 impl<Response> Submitted<Response> {
-    /// See [`Pending::outcome`].
+    /// Like [`Pending::outcome`], without the error's message.
     ///
     /// # Errors
     /// See [`Pending::outcome`].
     pub async fn outcome(self, commit_timeout_ms: u64) -> Result<Response, ErrorCode> {
         match self {
             Self::Done(done) => done,
-            Self::Later(pending) => pending.outcome(commit_timeout_ms).await,
+            Self::Later(pending) => pending.outcome(commit_timeout_ms).await.map_err(|error| error.code),
         }
     }
 }
@@ -87,6 +94,7 @@ impl<Response> fmt::Debug for Pending<Response> {
         let state = match self.state {
             State::Asked(_) => "asked",
             State::Answered(..) => "answered",
+            State::Failed(_) => "failed",
         };
         f.debug_struct("Pending").field("state", &state).finish_non_exhaustive()
     }

@@ -4,7 +4,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use model::{BatchBuilder, ErrorCode, LeaderEpoch, Offset, ProducerEpoch, ProducerId};
+use model::{ApiError, BatchBuilder, ErrorCode, LeaderEpoch, Offset, ProducerEpoch, ProducerId};
 use parking_lot::Mutex;
 use timebase::Monotonic;
 use tokio::sync::oneshot;
@@ -58,7 +58,7 @@ pub(super) struct Active<S: Shard> {
 /// The request being handled, and its response if that is immediate, in which case no channel is allocated.
 struct CurrentRequest<Response> {
     ticket: Option<Ticket>,
-    answer: Option<Result<Answer<Response>, ErrorCode>>,
+    answer: Option<Result<Answer<Response>, ApiError>>,
 }
 
 impl<S: Shard> Slot<S> {
@@ -207,7 +207,8 @@ impl<S: Shard> Active<S> {
         let mut current_request = CurrentRequest { ticket: Some(ticket), answer: None };
         self.apply_effects(effect_context, &mut current_request, effects);
         match current_request.answer {
-            Some(Err(error)) => Submitted::Done(Err(error)),
+            Some(Err(ApiError { code, message: None })) => Submitted::Done(Err(code)),
+            Some(Err(error)) => Submitted::Later(Pending::failed(Arc::clone(&self.writer), error)),
             Some(Ok((response, Some(end)))) if !self.writer.is_committed(end) => {
                 Submitted::Later(Pending::answered(Arc::clone(&self.writer), response, end))
             }
@@ -269,7 +270,7 @@ impl<S: Shard> Active<S> {
         effect_context: EffectContext<'_>,
         current_request: &mut CurrentRequest<S::Response>,
         write: Write<S::Response, S::Tag>,
-    ) -> Result<(), (WriteError, S::Tag)> {
+    ) -> Result<(), (ApiError, S::Tag)> {
         match self.append(effect_context, &write.records, write.producer) {
             Ok(()) => {
                 for (ticket, response) in write.replies {
@@ -278,8 +279,16 @@ impl<S: Shard> Active<S> {
                 Ok(())
             }
             Err(error) => {
+                let code = WriteError(error.code).coordinator_error();
+                // This code says nothing, so the cause travels with it.
+                let message = (code == ErrorCode::UnknownServerError).then(|| {
+                    error
+                        .message
+                        .clone()
+                        .unwrap_or_else(|| format!("failed to write to {}: {error}", effect_context.topic))
+                });
                 for (ticket, _) in write.replies {
-                    self.answer(current_request, ticket, Err(error.coordinator_error()));
+                    self.answer(current_request, ticket, Err(ApiError { code, message: message.clone() }));
                 }
                 Err((error, write.tag))
             }
@@ -293,7 +302,7 @@ impl<S: Shard> Active<S> {
         effect_context: EffectContext<'_>,
         records: &[CoordinatorRecord],
         producer: Option<(ProducerId, ProducerEpoch)>,
-    ) -> Result<(), WriteError> {
+    ) -> Result<(), ApiError> {
         let batch = batch(effect_context, records, producer);
         let bytes_max = self.writer.batch_bytes_max();
         // If one record is too large by itself, nothing is written.
@@ -302,7 +311,14 @@ impl<S: Shard> Active<S> {
             self.append(effect_context, first, producer)?;
             return self.append(effect_context, second, producer);
         }
-        self.end = self.writer.append(batch, effect_context.now.wall)?;
+        let bytes = batch.len();
+        self.end = self.writer.append(batch, effect_context.now.wall).map_err(|WriteError(code)| {
+            let topic = effect_context.topic;
+            let message = (code == ErrorCode::MessageTooLarge).then(|| {
+                format!("the coordinator's state takes {bytes} bytes, and max.message.bytes of {topic} is {bytes_max}")
+            });
+            ApiError { code, message }
+        })?;
         let first = self.end.0 - records.len() as i64;
         for (offset, record) in (first..).zip(records) {
             let content = ReplayContent::Record { key: &record.key, value: record.value.as_deref() };
@@ -315,7 +331,7 @@ impl<S: Shard> Active<S> {
         &mut self,
         current_request: &mut CurrentRequest<S::Response>,
         ticket: Ticket,
-        answer: Result<Answer<S::Response>, ErrorCode>,
+        answer: Result<Answer<S::Response>, ApiError>,
     ) {
         if current_request.ticket == Some(ticket) {
             assert!(current_request.answer.is_none(), "{ticket:?} is answered once");

@@ -73,15 +73,20 @@ fn read_of_committed_state_is_answered_immediately() {
     assert_eq!(done(ask(&runtime, TestRequest::Get("a"))), ok_response("1"));
 }
 
-#[test]
-fn large_write_is_split_into_batches_between_records() {
+#[tokio::test]
+async fn large_write_is_split_into_batches_between_records() {
     let log = Arc::new(Log::new());
     let runtime = loaded(&log);
     assert_eq!(done(ask(&runtime, TestRequest::PutMany(40, 50))), Ok(None));
     assert!((3..10).contains(&log.len()), "{} batches", log.len());
     assert_eq!(done(ask(&runtime, TestRequest::Get("39"))), ok_response(&"x".repeat(50)));
     let batches = log.len();
-    assert_eq!(done(ask(&runtime, TestRequest::PutMany(2, 1_000))), Err(ErrorCode::UnknownServerError));
+    let Submitted::Later(refused) = ask(&runtime, TestRequest::PutMany(2, 1_000)) else {
+        panic!("no message")
+    };
+    let error = refused.outcome(COMMIT_TIMEOUT_MS).await.unwrap_err();
+    assert_eq!(error.code, ErrorCode::UnknownServerError);
+    assert!(error.to_string().contains("max.message.bytes"), "{error}");
     assert_eq!(log.len(), batches);
     assert_eq!(
         done(ask(&loaded(&log), TestRequest::Get("39"))),

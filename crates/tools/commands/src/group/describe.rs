@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use super::offsets::{self, Offsets};
 use crate::common::{Common, Session};
 use crate::ui::{Column, Failure, Outcome, Output, col, escape, table, wide};
-use crate::words::{count, span};
+use crate::words::{count, plural, span};
 
 #[derive(Args, Debug)]
 pub(crate) struct DescribeArgs {
@@ -84,6 +84,12 @@ fn heading(group: &GroupDescription, offsets: &Offsets) -> String {
     }
     if let lost @ 1.. = offsets.rows.iter().filter_map(|row| row["lost"].as_u64()).sum() {
         text.push_str(&format!(", {} lost to retention", count(lost)));
+    }
+    if let unassigned @ 1.. = offsets.rows.iter().filter(|row| row["progress"] == "unassigned").count() {
+        text.push_str(&format!(", {} without an owner", plural(unassigned, "partition")));
+        if let idle @ 1.. = group.members.iter().filter(|member| member.assigned.is_empty()).count() {
+            text.push_str(&format!(", {}", plural(idle, "idle member")));
+        }
     }
     text
 }

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use clap::Args;
 use client::admin::{Wait, groups};
-use client::lag::{Backlog, PartitionBacklog, PartitionLag, backlogs};
+use client::lag::{Backlog, Commit, PartitionBacklog, PartitionLag, backlogs_after, commits};
 use client::{ClientError, Topics};
 use diagnosis::progress::{Partition, State};
 use health::evidence::{States, add_progress, urgency};
@@ -90,12 +90,11 @@ pub(super) async fn run(session: &Session, args: &LagArgs) -> Result<Outcome, Fa
     let names: Vec<&str> = names.iter().map(String::as_str).collect();
     let mut before: Vec<Backlog> = Vec::new();
     if let Some(sample) = args.sample {
-        before = measure(session, &names, args).await.into_iter().collect::<Result<_, _>>()?;
+        before = measure(session, &names, args).await.0.into_iter().collect::<Result<_, _>>()?;
         tokio::time::sleep(sample).await;
     }
     let (mut items, mut failures, mut is_late) = (Vec::new(), Vec::new(), false);
-    let measured = measure(session, &names, args).await;
-    let states = super::offsets::states(session, &names).await;
+    let (measured, states) = measure(session, &names, args).await;
     for (at, (name, lag)) in names.iter().zip(measured).enumerate() {
         let lag = match lag {
             Ok(lag) => lag,
@@ -197,14 +196,28 @@ fn report_hidden_topics(outcome: &mut Outcome, args: &LagArgs, groups: &[&str]) 
     }
 }
 
-async fn measure(session: &Session, names: &[&str], args: &LagArgs) -> Vec<Result<Backlog, ClientError>> {
-    let mut lags = backlogs(&session.cluster, names, Wait::ForFailover).await;
+/// Returns the lag of each group, which includes its unassigned partitions, and the states of their partitions.
+async fn measure(
+    session: &Session,
+    names: &[&str],
+    args: &LagArgs,
+) -> (Vec<Result<Backlog, ClientError>>, States) {
+    let mut commits = commits(&session.cluster, names, Wait::ForFailover).await;
+    let states = super::offsets::states(session, names).await;
+    for (name, commits) in names.iter().zip(&mut commits) {
+        let Ok(commits) = commits else { continue };
+        commits.extend(states.unassigned(name).map(|it| Commit::missing(&it.topic, it.partition)));
+        // The sort is stable, so a real commit is kept.
+        commits.sort_by(|a, b| (&a.topic, a.partition).cmp(&(&b.topic, b.partition)));
+        commits.dedup_by(|a, b| a.topic == b.topic && a.partition == b.partition);
+    }
+    let mut lags = backlogs_after(&session.cluster, &commits, Wait::ForFailover).await;
     if let Some(topic) = &args.topic {
         for lag in lags.iter_mut().flatten() {
             lag.partitions.retain(|partition| partition.position.topic == *topic);
         }
     }
-    lags
+    (lags, states)
 }
 
 /// Returns a row for each partition that has a commit or is among the `known` ones without, the worst first.
@@ -261,7 +274,7 @@ fn partition_item(group: &str, backlog: &PartitionBacklog) -> Value {
         "group": group,
         "topic": partition.topic,
         "partition": partition.partition,
-        "committed": partition.committed,
+        "committed": (partition.committed >= 0).then_some(partition.committed),
         "end": partition.end,
         "lag": backlog.records,
         "behind_seconds": seconds,

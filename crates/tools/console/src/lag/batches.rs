@@ -57,6 +57,9 @@ impl<'a> Batches<'a> {
             return None;
         }
         let mut groups = measured(self.user, self.topology, listed, missing).await;
+        for group in &mut groups {
+            group.add_unassigned(self.states.unassigned(&group.id));
+        }
         unread::date(self.user, &mut groups, missing).await;
         for group in &mut groups {
             group.states = self

@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use client::admin::groups::decode_assignment;
+use diagnosis::progress::State;
 use health::evidence::{add_progress, event_row};
 use health::{Finding, Snapshot};
 use protocol::Str;
@@ -19,7 +20,7 @@ use tokio::sync::Semaphore;
 use super::share_groups;
 use crate::answer::{Failure, Page, refused};
 use crate::ask::{BROKER_TIMEOUT, each};
-use crate::finding::{level, to_json};
+use crate::finding::{level, problem_to_json, to_json};
 use crate::lag::{Batches, Group, Position, SHARE, groups};
 use crate::missing::Missing;
 use crate::recorded::{lag_curve, lag_history};
@@ -80,6 +81,8 @@ pub(crate) async fn group(user: &Arc<User>, id: &str) -> Result<Page, Failure> {
     body["positions"] = group.positions.iter().map(|position| position_json(&group, position, now)).collect();
     body["curve"] = json!(lag_curve(&mut history, &group, now));
     body["findings"] = group.findings.iter().map(to_json).collect();
+    body["problems"] =
+        health::by_client(group.findings.clone()).iter().map(|it| problem_to_json(it, &to_json)).collect();
     body["timeline"] =
         json!(group.timeline.as_ref().map(|it| it.events.iter().map(event_row).collect::<Value>()));
     body["timeline_since"] = json!(group.timeline.as_ref().map(|it| it.since_ms));
@@ -131,16 +134,18 @@ fn summary(group: &Group, now: i64) -> Value {
 }
 
 pub(crate) fn position_json(group: &Group, position: &Position, now: i64) -> Value {
+    let state = group.state_of(position);
+    let has_no_commit = position.committed < 0 && state.is_some_and(|it| it.state == State::Unassigned);
     let mut row = json!({
         "topic": position.topic,
         "partition": position.partition,
-        "committed": position.committed,
+        "committed": (!has_no_commit).then_some(position.committed),
         "next": position.oldest(),
         "end": position.end,
         "lag": position.lag(),
         "behind_ms": position.behind_ms(now),
     });
-    add_progress(&mut row, group.state_of(position));
+    add_progress(&mut row, state);
     row
 }
 

@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use super::log_dirs::{LogDir, log_dirs, sizes};
 use crate::answer::{Failure, Page};
 use crate::ask::BROKER_TIMEOUT;
-use crate::finding::{level, to_json};
+use crate::finding::{problem_to_json, to_json};
 use crate::lag::{GROUPS_AT_ONCE, Listed, committed, groups};
 use crate::lag_ranking::{FAR_BEHIND_MINUTES, Ranking};
 use crate::missing::Missing;
@@ -162,11 +162,7 @@ fn problem_json(problem: &Problem, group_ids: &BTreeSet<String>) -> Value {
         }
         shown
     };
-    json!({
-        "level": level(problem.severity()),
-        "causes": problem.causes.iter().map(linked).collect::<Value>(),
-        "consequences": problem.consequences.iter().map(linked).collect::<Value>(),
-    })
+    problem_to_json(problem, &linked)
 }
 
 /// Returns those of `topics` that use the most disk space, summed over all replicas.

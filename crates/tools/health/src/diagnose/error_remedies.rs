@@ -1,6 +1,20 @@
 //! What common errors mean, and the settings behind them. An error without an entry is still reported.
 
 use diagnosis::clients::Failure;
+use model::shell;
+
+/// Returns the remedy for an UNKNOWN_SERVER_ERROR, from the reason that the broker has kept.
+pub(super) fn of_unknown_error(reason: &str) -> String {
+    let oversized = || {
+        let (state, limit) = reason.split_once(" bytes, and max.message.bytes of ")?;
+        let bytes: u32 = state.rsplit(' ').next()?.parse().ok()?;
+        let topic = shell::quote(&format!("topic:{}", limit.split(' ').next()?));
+        // Leaves room to grow.
+        let limit = 2 * u64::from(bytes);
+        Some(format!("Run `ottla config set {topic} max.message.bytes={limit}`."))
+    };
+    oversized().unwrap_or_else(|| "The brokers' logs have more about this error.".to_owned())
+}
 
 pub(super) fn remedy(Failure { request, error }: &Failure<String>) -> Option<&'static str> {
     Some(match (&**request, &**error) {

@@ -1,44 +1,35 @@
 //! Findings about groups: one for each state and cause that a group has, about its worst partition with them.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet};
 
 use client::text::{plural, span};
-use diagnosis::clients::{Client, Reason};
+use diagnosis::clients::{Reason, Resource};
 use diagnosis::progress::{ExpectedDelay, FAR_BEHIND_MS, Group, Member, Partition, State};
 use diagnosis::timeline::{Direction, Kind};
 use model::shell;
 
 use super::facts::{Facts, counted, span_ms};
+use super::members::Members;
+use super::stops::Stops;
 use super::{standstill, transactions};
 use crate::evidence::describe;
-use crate::naming::{name, named};
+use crate::naming::{circumstances, name, named};
 use crate::{Check, Finding, Severity, checks};
 
 /// The group setting for a consumer that is slow on purpose.
 const EXPECTED_DELAY: &str = "ottla.group.expected.delay.ms";
+const DELAY_ADVICE: &str = "If a group's delay is intended, run `ottla config set group:GROUP ottla.group.expected.delay.ms=DELAY`; -1 mutes the group.";
 /// This many rewinds in ten minutes are no single reset.
 const REWINDS_MIN: usize = 3;
 /// A partition is hot if it receives this many times the average of the topic's others.
 const HOT_FACTOR: f64 = 3.0;
 
-/// By client id and address. Members are not known by their user.
-type Clients<'a> = HashMap<(&'a str, String), Vec<&'a Client>>;
-
-pub(super) fn evaluate(facts: &Facts) -> Vec<Finding> {
+pub(super) fn evaluate<'a>(facts: &'a Facts, members: &Members<'a>) -> Vec<Finding> {
     let groups = || facts.groups.iter().filter(|group| group.expected_delay != ExpectedDelay::Muted);
-    let mut clients = Clients::new();
-    for client in &facts.clients {
-        clients
-            .entry((&client.identity.client_id, client.identity.address.to_string()))
-            .or_default()
-            .push(client);
-    }
     // A client's fetches say nothing about one group if it is in several groups that read the topic.
     let mut readers = BTreeMap::<_, Option<&str>>::new();
     for group in groups() {
-        for client in
-            group.members.iter().filter_map(|it| clients.get(&(&*it.client_id, it.address.clone()))).flatten()
-        {
+        for client in group.members.iter().flat_map(|it| members.clients(&it.client_id, &it.address)) {
             let skipped = client
                 .troubles
                 .iter()
@@ -52,7 +43,8 @@ pub(super) fn evaluate(facts: &Facts) -> Vec<Finding> {
             }
         }
     }
-    let mut findings: Vec<Finding> = groups().flat_map(|group| Rules { facts, group }.evaluate()).collect();
+    let mut findings: Vec<Finding> =
+        groups().flat_map(|group| Rules { facts, members, group }.evaluate()).collect();
     // A loss between two of the coordinator's samples shows only in the fetch that met it.
     for client in &facts.clients {
         for trouble in client.troubles.iter().filter(|it| it.reason == Reason::RecordsSkipped) {
@@ -76,23 +68,26 @@ pub(super) fn evaluate(facts: &Facts) -> Vec<Finding> {
     findings
 }
 
-struct Rules<'a> {
+struct Rules<'a, 'b> {
     facts: &'a Facts,
+    members: &'b Members<'a>,
     group: &'a Group,
 }
 
-impl<'a> Rules<'a> {
+impl<'a> Rules<'a, '_> {
     fn evaluate(&self) -> Vec<Finding> {
         let mut findings: Vec<_> = [self.lost(), self.long_rebalance(), self.past_end(), self.rewinds()]
             .into_iter()
             .flatten()
             .collect();
         let kind = |it: &Partition| (it.state, it.is_note, it.cause);
-        for same in self.group.partitions.chunk_by(|a, b| kind(a) == kind(b)) {
+        let stops = Stops::new(self.group);
+        for same in stops.partitions.chunk_by(|a, b| kind(a) == kind(b)) {
             let worst = &same[0];
             let finding = match worst.state {
-                State::Stuck | State::Waiting => self.standstill(same),
-                State::Uncommitted if worst.cause.is_some() => self.standstill(same),
+                State::Stuck | State::Waiting => self.standstill(same, &stops),
+                State::Uncommitted if worst.cause.is_some() => self.standstill(same, &stops),
+                State::Unassigned if worst.cause.is_some() => self.unassigned(same),
                 State::Blocked => {
                     findings.push(self.blocked(same));
                     continue;
@@ -112,23 +107,18 @@ impl<'a> Rules<'a> {
     }
 
     /// Makes the finding a note if a harmless cause fits, and names the setting that declares a delay as intended.
-    fn with_delay_setting(&self, finding: Finding, partition: &Partition) -> Finding {
-        let advice = match self.group.expected_delay {
+    fn with_delay_setting(&self, mut finding: Finding, partition: &Partition) -> Finding {
+        match self.group.expected_delay {
             ExpectedDelay::Ms(ms) if self.group.is_share => {
-                format!("Its settings allow a delay of {}.", span_ms(ms))
+                finding.message.push_str(&format!(". The group's settings allow a delay of {}", span_ms(ms)));
             }
-            ExpectedDelay::Ms(ms) => format!("Its {EXPECTED_DELAY} allows {}.", span_ms(ms)),
-            _ if partition.is_note => {
-                let resource = shell::quote(&format!("group:{}", self.group.id));
-                format!(
-                    "If the delay is intended, run `ottla config set {resource} {EXPECTED_DELAY}=DELAY`; -1 mutes the group."
-                )
+            ExpectedDelay::Ms(ms) => {
+                finding.message.push_str(&format!(". The group's {EXPECTED_DELAY} allows {}", span_ms(ms)))
             }
-            _ => format!("If the delay is intended, set the group's {EXPECTED_DELAY}."),
-        };
-        let remedy = format!("{} {advice}", finding.remedy.trim_end());
-        let severity = if partition.is_note { Severity::Note } else { finding.severity };
-        finding.with_remedy(remedy).with_severity(severity)
+            _ => finding.advice = Some(DELAY_ADVICE),
+        }
+        finding.remedy.truncate(finding.remedy.trim_end().len());
+        if partition.is_note { finding.with_severity(Severity::Note) } else { finding }
     }
 
     fn owner(&self, partition: &Partition) -> Option<&'a Member> {
@@ -162,9 +152,53 @@ impl<'a> Rules<'a> {
         let recent = self.group.last_departure.as_ref().filter(|(_, ms_ago)| *ms_ago <= within_ms);
         let sentence = recent.map(|(departure, ms_ago)| {
             let client = named(&departure.process.client_id, &departure.process.address);
-            format!(". Client {client} left {} ago{}", span_ms(*ms_ago), departure.manner())
+            format!(". Client {client} left {} ago{}", span_ms(*ms_ago), circumstances(departure))
         });
         sentence.unwrap_or_default()
+    }
+
+    /// Returns a sentence about the members that own no partition, if there are any.
+    fn idle_members(&self) -> String {
+        let idle: Vec<_> = self.group.members.iter().filter(|it| it.partitions == 0).collect();
+        let Some(first) = idle.first() else { return String::new() };
+        let client = named(&first.client_id, &first.address);
+        match idle.len() - 1 {
+            0 => format!(". Client {client} is a member without partitions"),
+            others => {
+                format!(". Client {client} and {} are members without partitions", plural(others, "other"))
+            }
+        }
+    }
+
+    /// Returns whether the partition's owner cannot continue, because it is denied access to the topic or to the group.
+    fn is_denied(&self, partition: &Partition) -> bool {
+        let clients =
+            self.owner(partition).into_iter().flat_map(|it| self.members.clients(&it.client_id, &it.address));
+        let needed = [Resource::Topic(&*partition.topic), Resource::Group(&*self.group.id)];
+        clients.flat_map(|client| &client.troubles).any(|it| {
+            it.reason == Reason::Denied
+                && it.is_fatal
+                && it.is_ongoing()
+                && needed.contains(&it.resource.map(|name| name))
+        })
+    }
+
+    fn unassigned(&self, same: &[Partition]) -> Finding {
+        let worst = &same[0];
+        let predicate = format!(
+            "has assigned {} to none of its members, so nobody reads {}. The oldest has waited {}{}{}",
+            place(worst, same.len()),
+            unread_records(same),
+            span_ms(worst.behind_ms),
+            self.idle_members(),
+            deadline(worst)
+        );
+        let remedy = if worst.is_note {
+            "A client may take ten minutes to notice new partitions. Restart a member to have them assigned now."
+        } else {
+            "Restart a member, so that the group assigns its partitions again. Some clients never notice new ones: kafka-go needs WatchPartitionChanges. If they stay unassigned, check the group's assignor."
+        };
+        self.finding(checks::GROUP_STALLED, &predicate).with_remedy(remedy)
     }
 
     fn lost(&self) -> Option<Finding> {
@@ -242,7 +276,7 @@ impl<'a> Rules<'a> {
         Some(finding.with_remedy(remedy).with_severity(Severity::Note))
     }
 
-    fn standstill(&self, same: &[Partition]) -> Finding {
+    fn standstill(&self, same: &[Partition], stops: &Stops<'_>) -> Finding {
         let worst = &same[0];
         let owned = same.iter().filter(|it| it.owner == worst.owner).count();
         let others = same
@@ -258,6 +292,13 @@ impl<'a> Rules<'a> {
             _ => format!("is stuck at offset {} of {place}", worst.next),
         };
         predicate.push_str(&format!(". {} {}", self.consumer(worst), standstill::observation(worst, owned)));
+        let later = stops.later(worst);
+        if later > 0 {
+            predicate.push_str(&format!(
+                ". This partition stopped first, and {} of the client since",
+                plural(later, "other")
+            ));
+        }
         if others > 0 {
             predicate.push_str(&format!(". The same holds for {}", plural(others, "other member")));
         }
@@ -268,8 +309,12 @@ impl<'a> Rules<'a> {
         if !worst.is_note {
             predicate.push_str(&deadline(worst));
         }
-        self.finding(checks::GROUP_STALLED, &predicate)
-            .with_remedy(standstill::remedy(self.group, worst, owned))
+        let remedy = if self.is_denied(worst) {
+            "Its client is denied access, so allow that first.".to_owned()
+        } else {
+            standstill::remedy(self.group, worst, owned == 1 && !stops.has_earlier(worst))
+        };
+        self.finding(checks::GROUP_STALLED, &predicate).with_remedy(remedy)
     }
 
     fn blocked(&self, same: &[Partition]) -> Finding {
@@ -346,17 +391,14 @@ impl<'a> Rules<'a> {
         let rates: Vec<f64> = siblings.map(|it| it.writes_per_s).collect();
         let others: f64 = rates.iter().sum();
         let predicate = format!(
-            "is {} and {} behind on {}. {}",
+            "is {} and {} behind on {}. {}{}",
             unread_records(same),
             span_ms(worst.behind_ms),
             place(worst, same.len()),
-            self.rates(worst)
+            self.rates(worst),
+            self.idle_members()
         );
         let mut finding = self.finding(checks::GROUP_BEHIND, &predicate).with("GROUP", &self.group.id);
-        let can_share = self.group.is_share
-            || self
-                .owner(worst)
-                .is_some_and(|it| it.partitions > 1 && self.group.members.len() <= rates.len());
         if worst.is_note {
             finding.remedy =
                 format!("Either it is at its limit, or it delays records on purpose. {}", finding.remedy);
@@ -366,8 +408,6 @@ impl<'a> Rules<'a> {
                 .message
                 .push_str(&format!(". This hot partition gets {percent:.0} % of the topic's records"));
             finding.remedy = "More consumers cannot help. Spread the producers' keys; the topic's charts in the console name the hot ones.".to_owned();
-        } else if can_share {
-            finding.remedy = format!("Add consumers. {}", finding.remedy.replacen("Find", "Or find", 1));
         }
         finding
     }

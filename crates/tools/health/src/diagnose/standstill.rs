@@ -18,6 +18,9 @@ pub(super) fn observation(partition: &Partition, partitions: usize) -> String {
     let unfetched = span_ms(partition.fetched.map_or(partition.waited_ms, |(_, ms_ago)| ms_ago));
     let repeats = partition.repeats.unwrap_or_default();
     let times = format!("{} times in {}", repeats.count, span(repeats.first_s_ago.into()));
+    if let Some(ms_ago) = partition.evidence_ms_ago {
+        return earlier_observation(partition, ms_ago);
+    }
     match partition.cause {
         Some(Cause::Fails) => format!(
             "fails at or after offset {}: it has returned there {times}, while its other partitions advance",
@@ -37,11 +40,32 @@ pub(super) fn observation(partition: &Partition, partitions: usize) -> String {
         }
         Some(Cause::Fetched) => format!("has fetched every record, but has not committed for {waited}"),
         Some(Cause::Reads) => format!("reads on, but has not committed for {waited}"),
-        Some(Cause::Unmatched) | None => format!("has not advanced for {waited}"),
+        Some(Cause::NoOwner | Cause::Unmatched) | None => format!("has not advanced for {waited}"),
     }
 }
 
-pub(super) fn remedy(group: &Group, partition: &Partition, partitions: usize) -> String {
+/// Like [`observation`], for evidence that was last seen `ms_ago`.
+fn earlier_observation(partition: &Partition, ms_ago: i64) -> String {
+    let returns = format!(
+        "returned to offset {}, {} times",
+        first_suspect(partition),
+        partition.repeats.unwrap_or_default().count
+    );
+    let evidence = match partition.cause {
+        Some(Cause::Fails) => format!("{returns}, while its other partitions advanced"),
+        Some(Cause::Repeats) => returns,
+        Some(Cause::LeftOut) => "left this partition out, while it read its others".to_owned(),
+        _ => "fetched nothing".to_owned(),
+    };
+    format!(
+        "has not committed for {}. Until {} ago it {evidence}",
+        span_ms(partition.waited_ms),
+        span_ms(ms_ago)
+    )
+}
+
+/// `is_single` says that no other partition of the consumer is as likely to hold a failing record.
+pub(super) fn remedy(group: &Group, partition: &Partition, is_single: bool) -> String {
     if group.is_share {
         let describe = shell::with_operand("ottla share describe", &group.id, "");
         return format!(
@@ -49,7 +73,6 @@ pub(super) fn remedy(group: &Group, partition: &Partition, partitions: usize) ->
             show(partition, partition.next, 1)
         );
     }
-    let is_single = partitions == 1;
     let (causes, may_be_a_record) = match (partition.cause, partition.is_note) {
         (Some(Cause::Fails), _) => ("", true),
         (Some(Cause::Repeats), false) => (
@@ -86,7 +109,9 @@ pub(super) fn remedy(group: &Group, partition: &Partition, partitions: usize) ->
             "Either it commits rarely, or the application has stopped processing. The brokers cannot tell which fetches are its own; a client.id of its own would help. ",
             false,
         ),
-        (None, _) => ("Either it commits rarely, or the application has stopped processing. ", false),
+        (Some(Cause::NoOwner) | None, _) => {
+            ("Either it commits rarely, or the application has stopped processing. ", false)
+        }
     };
     let records = if may_be_a_record { show_and_skip(group, partition) } else { String::new() };
     format!("{causes}{records}")

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use diagnosis::clients::{ClientTable, Failure, Identity, Occurrence, Reason, Resource};
 use diagnosis::progress::{Cause, ExpectedDelay, Member, Partition, State};
 use diagnosis::resources::Resources;
+use diagnosis::timeline::{Departure, Process};
 
 use super::facts::Transaction;
 use super::*;
@@ -121,12 +122,139 @@ fn a_note_names_the_setting_and_a_muted_group_has_no_finding() {
     let note = judged("g", partition.clone(), Facts::default());
     assert_eq!(note.severity, Severity::Note);
     assert!(
-        note.remedy.contains("`ottla config set group:g ottla.group.expected.delay.ms=DELAY`")
-            && !note.remedy.contains("seek")
+        note.advice.unwrap().contains("`ottla config set group:GROUP ottla.group.expected.delay.ms=DELAY`")
     );
+    assert!(!note.remedy.contains("seek") && !note.remedy.contains("expected.delay"));
     let muted =
         Group { partitions: vec![partition], expected_delay: ExpectedDelay::Muted, ..group("g", &[]) };
     assert_eq!(evaluate(&Facts { groups: vec![muted], ..Facts::default() }), []);
+}
+
+fn fatal_denial() -> Occurrence<'static> {
+    Occurrence { is_fatal: true, ..Occurrence::new(Reason::Denied, Resource::Topic("t"), &"Read") }
+}
+
+#[test]
+fn a_fatal_error_is_reported_at_once_and_until_its_client_is_back() {
+    let severities = |occurrence, now: u32, returns_at: Option<u32>| {
+        let table = Arc::new(ClientTable::default());
+        table.connect(identity("app")).note(occurrence);
+        let _connection = returns_at.map(|second| {
+            table.advance(second);
+            table.connect(Identity::new([10, 0, 0, 1].into(), "app", "bob"))
+        });
+        table.advance(now);
+        evaluate(&Facts { clients: table.report(), ..Facts::default() })
+            .iter()
+            .map(|it| it.severity)
+            .collect::<Vec<_>>()
+    };
+    assert_eq!(severities(fatal_denial(), 0, None), [Severity::Warning]);
+    assert_eq!(severities(fatal_denial(), 500, None), [Severity::Warning]);
+    assert_eq!(severities(fatal_denial(), 100, Some(30)), []);
+    assert_eq!(severities(Occurrence { is_fatal: false, ..fatal_denial() }, 0, None), [], "it only tries");
+    for (reason, resource, error) in [
+        (Reason::Fenced, Resource::TransactionalId("t"), &"PRODUCER_FENCED"),
+        (Reason::JoinRefused, Resource::Group("g"), &"FENCED_INSTANCE_ID"),
+    ] {
+        assert_eq!(
+            severities(Occurrence::new(reason, resource, error), 0, None),
+            [Severity::Note],
+            "a deployment"
+        );
+    }
+}
+
+#[test]
+fn a_stopped_group_keeps_the_last_error_of_its_member_and_goes_beneath_it() {
+    let table = ClientTable::default();
+    table.note(&identity("worker"), "", fatal_denial());
+    let departure = Departure {
+        process: Process { client_id: "worker".to_owned(), address: "10.0.0.1".to_owned() },
+        last_error: table.last_error([10, 0, 0, 1].into(), "worker", "g", 0).map(Box::new),
+        ..Departure::default()
+    };
+    let partitions = vec![Partition { state: State::Stopped, ..Partition::default() }];
+    let groups = vec![Group { partitions, last_departure: Some((departure, 0)), ..group("g", &[]) }];
+    let problems = crate::by_client(evaluate(&Facts { groups, clients: table.report(), ..Facts::default() }));
+    let [problem] = &*problems else { panic!("{problems:?}") };
+    assert!(problem.causes[0].message.ends_with("was denied access to topic:t once, 0s ago"), "{problem:?}");
+    assert!(problem.consequences[0].message.ends_with("was a denial of access to topic:t"), "{problem:?}");
+}
+
+#[test]
+fn a_consumer_that_may_not_read_is_not_told_to_skip_a_record() {
+    let table = ClientTable::default();
+    table.note(&identity("worker"), "", fatal_denial());
+    let partition =
+        Partition { state: State::Stuck, cause: Some(Cause::Halted), end: 9, ..Partition::default() };
+    let offers_skip = |clients| {
+        judged("g", partition.clone(), Facts { clients, ..Facts::default() }).remedy.contains("seek")
+    };
+    assert_eq!([Vec::new(), table.report()].map(offers_skip), [true, false]);
+}
+
+#[test]
+fn a_group_that_is_behind_goes_beneath_the_quota_of_its_member() {
+    let table = ClientTable::default();
+    let throttle = Occurrence::new(Reason::Throttled, Resource::Cluster, &"consumer_byte_rate");
+    table.note(&identity("worker"), "", throttle.with_amount(60_000));
+    let partition =
+        |partition| Partition { partition, state: State::Behind, owner: Some(0), ..Partition::default() };
+    let mut groups = vec![Group { partitions: vec![partition(0), partition(1)], ..group("g", &["worker"]) }];
+    groups[0].members[0].partitions = 2;
+    let problems = crate::by_client(evaluate(&Facts { groups, clients: table.report(), ..Facts::default() }));
+    let [problem] = &*problems else { panic!("{problems:?}") };
+    assert_eq!(problem.causes[0].check, checks::CLIENT_THROTTLED.name);
+    assert!(problem.consequences[0].remedy.starts_with("Find what slows"), "{problem:?}");
+}
+
+#[test]
+fn only_the_partition_that_stopped_first_is_suspected_of_a_bad_record() {
+    let stuck = |partition, cause| Partition {
+        topic: "t".to_owned(),
+        partition,
+        state: State::Stuck,
+        cause: Some(cause),
+        owner: Some(0),
+        end: 9,
+        ..Partition::default()
+    };
+    for (cause, evidence_ms_ago) in [(Cause::Fails, Some(60_000)), (Cause::Halted, None)] {
+        let first = Partition { has_stopped_first: true, evidence_ms_ago, ..stuck(1, cause) };
+        let groups =
+            vec![Group { partitions: vec![first, stuck(0, Cause::Halted)], ..group("g", &["worker"]) }];
+        let findings = evaluate(&Facts { groups, ..Facts::default() });
+        let [finding] = &*findings else { panic!("{findings:?}") };
+        assert!(
+            finding.message.contains("of t-1.") && finding.message.contains("stopped first, and 1 other"),
+            "{finding:?}"
+        );
+        assert!(finding.remedy.contains("`ottla consume t:1 "), "{finding:?}");
+    }
+}
+
+#[test]
+fn an_unassigned_partition_is_reported_with_the_idle_members() {
+    let findings = |cause| {
+        let partition = Partition {
+            topic: "t".to_owned(),
+            state: State::Unassigned,
+            cause,
+            records: 326,
+            ..Partition::default()
+        };
+        let mut group = Group { partitions: vec![partition], ..group("g", &["busy", "idle"]) };
+        group.members[1].partitions = 0;
+        evaluate(&Facts { groups: vec![group], ..Facts::default() })
+    };
+    assert_eq!(findings(None), []);
+    let message = &findings(Some(Cause::NoOwner))[0].message;
+    for words in
+        ["t-0 to none of its members", "326 records", "Client idle (10.0.0.1) is a member without partitions"]
+    {
+        assert!(message.contains(words), "{message}");
+    }
 }
 
 #[test]

@@ -1,19 +1,20 @@
 //! Findings about the troubles of clients. The clients that share a trouble share a finding, which names those with the most occurrences.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use client::text::{plural, size, span};
-use diagnosis::clients::{Client, Reason, Resource, Trouble};
+use diagnosis::clients::{Client, Identity, Reason, Resource, Trouble};
 use diagnosis::progress::ExpectedDelay;
 use model::shell;
 
 use super::error_remedies;
 use super::facts::{Facts, counted, expiry};
-use crate::naming::name;
+use super::members::Members;
+use crate::naming::{self, name};
 use crate::{Check, Finding, Severity, checks};
 
-/// Fewer failures are a slip, or an instance that a deployment has replaced.
+/// Fewer failures are a slip, unless they are fatal.
 const REPEATS_MIN: u64 = 3;
 /// A deployment replaces each member once. A group has a rebalance storm if a member leaves this often without ten quiet minutes.
 pub(super) const DEPARTURES_MIN: u64 = 5;
@@ -21,6 +22,10 @@ pub(super) const DEPARTURES_MIN: u64 = 5;
 const BURST_S: u32 = 20;
 /// A client that fails less often than this may only be checking, as for a topic that it used before.
 const RARE_S: u64 = 120;
+/// A fatal error is reported for at least this long, even if its client is back.
+const FATAL_S_MIN: u32 = 60;
+/// A client that gives up may still open connections for this long, to commit and to leave its group.
+const CLOSING_S: u32 = 5;
 const THROTTLED_MS_PER_MINUTE_MAX: u64 = 30_000;
 /// Limits the topics whose names are compared with all others.
 const NEW_TOPICS_MAX: usize = 100;
@@ -31,7 +36,7 @@ struct Incident<'a> {
     clients: Vec<(&'a Client, u64)>,
 }
 
-pub(super) fn evaluate(facts: &Facts) -> Vec<Finding> {
+pub(super) fn evaluate<'a>(facts: &'a Facts, members: &Members<'a>) -> Vec<Finding> {
     let mut incidents = BTreeMap::<_, Incident<'_>>::new();
     for (client, trouble) in
         facts.clients.iter().flat_map(|client| client.troubles.iter().map(move |it| (client, it)))
@@ -65,7 +70,7 @@ pub(super) fn evaluate(facts: &Facts) -> Vec<Finding> {
         incidents.iter().filter(|it| it.sum.reason == Reason::TopicAutoCreated).take(NEW_TOPICS_MAX);
     incidents
         .iter()
-        .filter_map(|it| it.evaluate(facts))
+        .filter_map(|it| it.report(facts, members))
         .chain(created.filter_map(|it| it.misspelled(facts)))
         .collect()
 }
@@ -74,8 +79,62 @@ fn is_ottla(client: &Client) -> bool {
     client.software.starts_with("ottla ")
 }
 
-impl Incident<'_> {
-    fn evaluate(&self, facts: &Facts) -> Option<Finding> {
+impl<'a> Incident<'a> {
+    fn report(&self, facts: &Facts, members: &Members<'a>) -> Option<Finding> {
+        let mut finding = self.evaluate(facts, self.is_current(members))?;
+        let Trouble { reason, count, .. } = self.sum;
+        let is_single = count < REPEATS_MIN || (reason == Reason::Fenced && self.is_sudden());
+        if is_single && self.sum.may_be_replacement() {
+            finding.remedy =
+                format!("If a new instance has replaced it, nothing is wrong. {}", finding.remedy);
+            finding.severity = Severity::Note;
+        } else if is_single && reason == Reason::AuthenticationFailed {
+            finding.severity = Severity::Note;
+        }
+        let may_hinder =
+            !matches!(reason, Reason::LeftGroup | Reason::CertificateExpiring | Reason::ExpiredTimestamp);
+        if may_hinder && (finding.severity != Severity::Note || self.sum.is_fatal) {
+            finding.groups = self.groups(members);
+        }
+        Some(finding)
+    }
+
+    /// Returns whether the clients may have given up before they could repeat the error.
+    fn is_sudden(&self) -> bool {
+        self.sum.is_fatal && (self.sum.count < REPEATS_MIN || self.sum.duration_s() < BURST_S)
+    }
+
+    /// A client that has given up gets no further errors, so its trouble lasts until it is back.
+    fn is_current(&self, members: &Members<'a>) -> bool {
+        if !self.is_sudden() {
+            return self.sum.is_ongoing();
+        }
+        let is_back = |it: &&Client| {
+            it.traffic.written + it.traffic.read > 0
+                || it
+                    .connected_s_ago
+                    .is_some_and(|s_ago| s_ago.saturating_add(CLOSING_S) < self.sum.last_s_ago)
+                || (it.connections > 0 && self.sum.count >= REPEATS_MIN)
+        };
+        // It may be back as another user. Without an id, it cannot be recognized.
+        let is_gone = |Identity { address, client_id, .. }: &'a Identity| {
+            !client_id.is_empty() && !members.clients(client_id, &address.to_string()).iter().any(is_back)
+        };
+        self.sum.last_s_ago <= FATAL_S_MIN
+            || self.clients.iter().any(|&(client, _)| is_gone(&client.identity))
+    }
+
+    /// Returns the group that the trouble is about, or else the groups of its clients.
+    fn groups(&self, members: &Members<'a>) -> Vec<String> {
+        if let Resource::Group(group) = &self.sum.resource {
+            return vec![group.clone()];
+        }
+        let groups: BTreeSet<&str> =
+            self.clients.iter().flat_map(|&(client, _)| members.groups(&client.identity)).collect();
+        groups.into_iter().map(str::to_owned).collect()
+    }
+
+    fn evaluate(&self, facts: &Facts, is_current: bool) -> Option<Finding> {
         let Trouble { reason, count, largest, detail, .. } = &self.sum;
         let (resource, who, times) = (self.sum.resource.parts().1, self.who(), self.times());
         let refused =
@@ -89,7 +148,7 @@ impl Incident<'_> {
                 )
                 .with_remedy("Give the client a new certificate, and restart it.")
             }
-            _ if !self.sum.is_ongoing() => return None,
+            _ if !is_current => return None,
             Reason::BatchTooLarge | Reason::InvalidTimestamp | Reason::InvalidRecord => {
                 self.refused_batches()
             }
@@ -114,7 +173,7 @@ impl Incident<'_> {
                 );
                 self.finding(checks::CLIENT_THROTTLED, message)
             }
-            _ if *count < REPEATS_MIN => return None,
+            _ if *count < REPEATS_MIN && !self.sum.is_fatal => return None,
             Reason::AuthenticationFailed => self
                 .finding(
                     checks::AUTHENTICATION_FAILURES,
@@ -135,7 +194,7 @@ impl Incident<'_> {
                 format!("Client {who} was disconnected {times}, last because {detail}"),
                 "Correct the client, or raise the limit if one is named.",
             ),
-            _ if self.sum.duration_s() < BURST_S => return None,
+            _ if self.sum.duration_s() < BURST_S && !self.sum.is_fatal => return None,
             Reason::RequestFailed | Reason::RetriableError => self.failed_requests(facts)?,
             Reason::Fenced => refused(
                 format!("Transactional id {resource} has fenced client {who} {times}"),
@@ -166,6 +225,9 @@ impl Incident<'_> {
     }
 
     fn times(&self) -> String {
+        if self.sum.count == 1 {
+            return format!("once, {} ago", span(self.sum.last_s_ago.into()));
+        }
         format!(
             "{} in {}",
             counted(self.sum.count, "time", "times"),
@@ -178,26 +240,22 @@ impl Incident<'_> {
         let Trouble { resource, count, detail, .. } = &self.sum;
         let failure = self.sum.failure.as_ref()?;
         let is_missing_topic = failure.request == "Metadata" && failure.error == "UNKNOWN_TOPIC_OR_PARTITION";
-        let (kind, name) = resource.parts();
-        if is_missing_topic && facts.topics.contains(name) {
+        if is_missing_topic && facts.topics.contains(resource.parts().1) {
             return None;
         }
-        let about = match resource {
-            Resource::Cluster => String::new(),
-            _ => format!(" for {} {name}", kind.replace('-', " ")),
-        };
-        let mut message = format!(
-            "Client {} got {} from {}{about} {}",
+        let message = format!(
+            "Client {} got {} from {}{} {}{}",
             self.who(),
             failure.error,
             failure.request,
-            self.times()
+            naming::about(resource),
+            self.times(),
+            naming::detail(&self.sum)
         );
-        if !detail.is_empty() {
-            message.push_str(&format!(": {}", detail.trim_end_matches('.')));
-        }
         let mut finding = self.finding(checks::REQUESTS_FAIL, message);
-        if let Some(remedy) = error_remedies::remedy(failure) {
+        if failure.error == "UNKNOWN_SERVER_ERROR" {
+            finding = finding.with_remedy(error_remedies::of_unknown_error(detail));
+        } else if let Some(remedy) = error_remedies::remedy(failure) {
             finding = finding.with_remedy(remedy);
         }
         let is_rare = u64::from(self.sum.duration_s()) > RARE_S * (count - 1);
@@ -265,12 +323,8 @@ impl Incident<'_> {
     }
 
     fn denied(&self) -> Finding {
-        let (kind, resource) = self.sum.resource.parts();
-        let target = if self.sum.resource == Resource::Cluster {
-            kind.to_owned()
-        } else {
-            format!("{kind}:{resource}")
-        };
+        let resource = self.sum.resource.parts().1;
+        let target = naming::acl_resource(&self.sum.resource);
         let principal = shell::quote(&format!("User:{}", self.clients[0].0.identity.user));
         let grant = |operation: &str| {
             format!(

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 use client::ClientError;
 use client::text::{plural, span};
 use diagnosis::progress::{self, Group, Page, Partition, State};
-use diagnosis::timeline::{Direction, Event, Jump, Kind, Process, Rebalance, Timeline};
+use diagnosis::timeline::{Change, Direction, Event, Jump, Kind, Process, Rebalance, Timeline, TopicChange};
 use futures_util::future::join_all;
 use model::BrokerId;
 use protocol::diagnostics::DiagnosticsRequest;
@@ -132,6 +132,11 @@ impl States {
         self.0.get(group).into_iter().flat_map(|it| it.partitions.values())
     }
 
+    /// Returns the partitions that the group subscribes to, but that none of its members owns.
+    pub fn unassigned(&self, group: &str) -> impl Iterator<Item = &Partition> + use<'_> {
+        self.of_group(group).filter(|it| it.state == State::Unassigned)
+    }
+
     /// Returns whether the group reads topics that the caller may not describe, or `None` if its coordinator has not reported.
     #[must_use]
     pub fn has_hidden_topics(&self, group: &str) -> Option<bool> {
@@ -176,10 +181,11 @@ pub(crate) fn describe(event: &Kind) -> String {
     match event {
         Kind::Joined(process) => format!("{} joined", client(process)),
         Kind::Left(departure) => {
-            format!("{} left{}", client(&departure.process), departure.manner())
+            format!("{} left{}", client(&departure.process), crate::naming::circumstances(departure))
         }
         Kind::Rebalanced(rebalance) => describe_rebalance(rebalance),
         Kind::Jumped(jump) => describe_jump(jump),
+        Kind::TopicChanged(change) => describe_topic_change(change),
         Kind::Other => "An event of a newer release".to_owned(),
     }
 }
@@ -191,6 +197,17 @@ fn describe_rebalance(Rebalance { reason, client_reason, duration_ms, members }:
     };
     let duration = if ms < 10_000 { format!("{ms} ms") } else { span(ms.unsigned_abs() / 1_000) };
     format!("Rebalanced to {} in {duration}: {reason}{words}", plural(members, "member"))
+}
+
+fn describe_topic_change(TopicChange { topic, change, partitions, settings }: &TopicChange) -> String {
+    let partitions = plural(model::clamp::limit(*partitions), "partition");
+    match change {
+        Change::Created => format!("Topic {topic} was created with {partitions}"),
+        Change::Deleted => format!("Topic {topic} was deleted"),
+        Change::PartitionsAdded => format!("Topic {topic} grew to {partitions}"),
+        Change::SettingsChanged => format!("Settings of topic {topic} changed: {settings}"),
+        Change::Other => format!("Topic {topic} changed"),
+    }
 }
 
 fn describe_jump(Jump { direction, topic, partition, from, to, count }: &Jump) -> String {

@@ -10,6 +10,7 @@ use client::{Partition, Topic};
 use model::BrokerId;
 
 use super::partitions::{is_under_replicated, list, refuses_writes};
+use super::related::by_client;
 use crate::checks;
 use crate::snapshot::Snapshot;
 use crate::{Check, Finding, Severity};
@@ -42,6 +43,16 @@ pub struct Problem {
 }
 
 impl Problem {
+    /// Returns the words that introduce the consequences. A client's trouble is not known to be the cause of its group's findings.
+    #[must_use]
+    pub fn heading(&self) -> &'static str {
+        if self.causes.iter().all(|cause| cause.groups.is_empty()) {
+            "As a result"
+        } else {
+            "In the same group"
+        }
+    }
+
     /// Returns the causes, then the consequences.
     pub fn findings(&self) -> impl Iterator<Item = &Finding> {
         self.causes.iter().chain(&self.consequences)
@@ -78,10 +89,10 @@ pub fn by_cause(snapshot: &Snapshot, findings: &[Finding]) -> Vec<Problem> {
         } else if let Some(label) = brokers.first().and_then(label) {
             of_brokers.entry(label).or_default().consequences.push(finding.clone());
         } else {
-            alone.push(Problem { causes: vec![finding.clone()], consequences: Vec::new() });
+            alone.push(finding.clone());
         }
     }
-    let mut problems: Vec<Problem> = of_brokers.into_values().chain(alone).collect();
+    let mut problems: Vec<Problem> = of_brokers.into_values().chain(by_client(alone)).collect();
     problems.sort_by_cached_key(Problem::severity);
     problems
 }

@@ -35,7 +35,13 @@ pub(super) struct Room {
 
 pub(super) enum ReadOutcome {
     Read(PartitionRead),
-    Failed { error: ErrorCode, leader: LeaderIdAndEpoch, log_start_offset: Offset },
+    Failed {
+        error: ErrorCode,
+        /// Set for UNKNOWN_SERVER_ERROR.
+        reason: Option<String>,
+        leader: LeaderIdAndEpoch,
+        log_start_offset: Offset,
+    },
 }
 
 pub(super) fn locate_one(
@@ -75,7 +81,7 @@ pub(super) fn locate_one(
     match read {
         Ok(read) => ReadOutcome::Read(read),
         Err(error) => {
-            let mut failed = ReadOutcome::failed(error.error_code());
+            let mut failed = ReadOutcome::of_error(&error);
             if let (Some(_), PartitionError::OffsetOutOfRange { log_start_offset: start, .. }) =
                 (limits.replica, &error)
                 && let ReadOutcome::Failed { log_start_offset, .. } = &mut failed
@@ -104,7 +110,18 @@ fn epoch(number: i32) -> LeaderEpoch {
 
 impl ReadOutcome {
     pub(super) fn failed(error: ErrorCode) -> Self {
-        Self::Failed { error, leader: LeaderIdAndEpoch::default(), log_start_offset: Offset::NONE }
+        Self::Failed {
+            error,
+            reason: None,
+            leader: LeaderIdAndEpoch::default(),
+            log_start_offset: Offset::NONE,
+        }
+    }
+
+    pub(super) fn of_error(cause: &PartitionError) -> Self {
+        let error = cause.error_code();
+        let reason = (error == ErrorCode::UnknownServerError).then(|| cause.to_string());
+        Self::Failed { error, reason, leader: LeaderIdAndEpoch::default(), log_start_offset: Offset::NONE }
     }
 
     pub(super) fn is_in_sync(&self) -> bool {
@@ -139,7 +156,7 @@ impl ReadOutcome {
     ) -> PartitionData {
         let read = match self {
             Self::Read(read) => read,
-            Self::Failed { error, leader, log_start_offset } => {
+            Self::Failed { error, leader, log_start_offset, .. } => {
                 let was_not_requested = matches!(
                     error,
                     ErrorCode::TopicAuthorizationFailed

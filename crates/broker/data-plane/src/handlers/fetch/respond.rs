@@ -8,7 +8,7 @@
 use std::time::Duration;
 
 use diagnosis::clients::{Connection, Fetched, Occurrence, Reason, Resource};
-use model::Offset;
+use model::{ApiError, Offset};
 use network::response::Response;
 use node::clock;
 use node::responses::endpoints;
@@ -93,7 +93,9 @@ impl Fetch {
                     (None, ReadOutcome::Read(read)) => {
                         slices.extend(read.slice.map(|it| it.seen_at(*now.get_or_insert_with(clock::now))));
                     }
-                    (None, ReadOutcome::Failed { .. }) => {}
+                    (None, ReadOutcome::Failed { error, reason, .. }) => {
+                        self.context.keep_reason(ApiError { code: error, message: reason });
+                    }
                 }
             }
         };
@@ -221,7 +223,7 @@ impl PartitionResult {
         }
         match try_nonblocking(|| prepare(read, view, version, parts_max))? {
             Ok(parts) => self.parts = parts,
-            Err(error) => self.found = ReadOutcome::failed(error.error_code()),
+            Err(error) => self.found = ReadOutcome::of_error(&error),
         }
         Some(())
     }

@@ -79,7 +79,7 @@ export const group = {
     const status = warning(data) && !data.needs_attention ? groupStatus(data) : !PROBLEMS.includes(data.progress) && groupState(data.state);
     return [
       el('p', { class: 'summary' }, status && [status, ' · '], data.lag === 0 && !data.lost ? 'up to date' : [behind(data)], ' · ', `${data.kind} group, coordinated by broker ${data.coordinator}`),
-      data.findings.length > 0 && findingList(data.findings),
+      data.problems.length > 0 && findingList(data.problems),
       data.lost > 0 && notice('warning', `Retention deleted ${plural(data.lost, 'record')} before the group read them. A fall in its lag may be that loss.`),
       lagCurves(keep, data.curve),
       since(data.since),
@@ -183,7 +183,7 @@ const POSITIONS = [
   { label: 'Consumer', by: consumerNames, cell: consumers },
   { label: 'Committed offset', number: true, by: (row) => row.committed, cell: (row) => count(row.committed) },
   { label: 'End', number: true, by: (row) => row.end, cell: (row) => count(row.end) },
-  { label: 'Lag', number: true, by: (row) => row.lag, cell: (row) => (row.committed === null ? el('span', { class: 'quiet' }, 'no commit') : behind(row)) },
+  { label: 'Lag', number: true, by: (row) => row.lag, cell: (row) => (row.committed === null && row.progress !== 'unassigned' ? el('span', { class: 'quiet' }, 'no commit') : behind(row)) },
   { label: 'Unread', cell: recordsLink },
 ];
 

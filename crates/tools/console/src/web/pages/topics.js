@@ -52,7 +52,7 @@ function readers(topic) {
 }
 
 // The states of a partition that may need attention, the worst first.
-export const PROBLEMS = ['lost', 'stuck', 'blocked', 'rebalancing', 'expiring', 'stopped', 'behind', 'waiting'];
+export const PROBLEMS = ['lost', 'stuck', 'blocked', 'rebalancing', 'expiring', 'stopped', 'behind', 'waiting', 'unassigned'];
 
 /**
  * Shows what a lag alone would hide, or returns null.
