@@ -17,18 +17,20 @@ mod report;
 mod rules;
 mod shape;
 mod short;
+mod standard;
 mod types;
 mod unions;
 mod validate;
 
 use self::print::Form;
+pub(crate) use self::standard::Standard;
 use self::types::Graph;
 use crate::comparison::Comparison;
 use crate::error::{PayloadError, SchemaError};
 use crate::json::Json;
 use crate::layout::Layout;
 use crate::shape::{Expansion, Shape};
-use crate::source::{Dependency, Strictness};
+use crate::source::{Dependency, JsonDialect, Strictness};
 use crate::value::Visitor;
 
 #[derive(Debug)]
@@ -86,8 +88,13 @@ impl Schema {
         decode::visit(&self.0, payload, visitor).map_err(PayloadError)
     }
 
-    pub(crate) fn encode_json(&self, json: &Json, bytes_max: usize) -> Result<Vec<u8>, PayloadError> {
-        encode::encode(&self.0, json, bytes_max).map_err(PayloadError)
+    pub(crate) fn encode_json(
+        &self,
+        json: &Json,
+        dialect: JsonDialect,
+        bytes_max: usize,
+    ) -> Result<Vec<u8>, PayloadError> {
+        encode::encode(&self.0, json, dialect, bytes_max).map_err(PayloadError)
     }
 }
 

@@ -26,4 +26,4 @@ pub use comparison::{Comparison, Difference, Policy};
 pub use error::{PayloadError, SchemaError};
 pub use json_schema::{parse_json, parse_json_with_nan, visit_json, visit_parsed_json};
 pub use schema::{ENCODED_BYTES_MAX, Schema};
-pub use source::{Dependency, Format, Rendering, SCHEMA_BYTES_MAX, Source, Strictness};
+pub use source::{Dependency, Format, JsonDialect, Rendering, SCHEMA_BYTES_MAX, Source, Strictness};

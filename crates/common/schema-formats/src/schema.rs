@@ -5,7 +5,7 @@ use crate::error::{PayloadError, SchemaError};
 use crate::json::Json;
 use crate::layout::Layout;
 use crate::shape::Shape;
-use crate::source::{Format, Rendering, Source, Strictness};
+use crate::source::{Format, JsonDialect, Rendering, Source, Strictness};
 use crate::value::{JsonText, JsonWriter, Visitor};
 use crate::{avro, json_schema, protobuf};
 
@@ -241,6 +241,20 @@ impl Schema {
         payload: &[u8],
         bytes_max: usize,
     ) -> Result<JsonText, PayloadError> {
+        self.decode_as(JsonDialect::Readable, message_path, payload, bytes_max)
+    }
+
+    /// Like [`Self::decode_within`], with a choice of dialect.
+    ///
+    /// # Errors
+    /// See [`Self::decode_within`].
+    pub fn decode_as(
+        &self,
+        dialect: JsonDialect,
+        message_path: &[u32],
+        payload: &[u8],
+        bytes_max: usize,
+    ) -> Result<JsonText, PayloadError> {
         // Names, enum symbols and zero values can be arbitrarily long, yet take at most one byte of a payload.
         let (expansion_max, spare_bytes) = match self.0 {
             Parsed::Avro(_) => (128, 256 << 10),
@@ -251,7 +265,12 @@ impl Schema {
         };
         let limit = payload.len().saturating_mul(expansion_max).saturating_add(spare_bytes);
         let mut writer = JsonWriter::new(self.format(), bytes_max.min(limit));
-        self.visit(message_path, payload, &mut writer)?;
+        match (self.format(), dialect) {
+            (Format::Avro, JsonDialect::Standard) => {
+                self.visit(message_path, payload, &mut avro::Standard(&mut writer))?
+            }
+            _ => self.visit(message_path, payload, &mut writer)?,
+        }
         match writer.finish() {
             json if json.is_truncated && limit < bytes_max => Err(PayloadError(format!(
                 "the decoded text exceeds {limit} bytes, which is too large to show"
@@ -279,13 +298,27 @@ impl Schema {
         json: &[u8],
         bytes_max: usize,
     ) -> Result<Vec<u8>, PayloadError> {
+        self.encode_as(JsonDialect::Readable, message_path, json, bytes_max)
+    }
+
+    /// Like [`Self::encode_within`], with a choice of dialect.
+    ///
+    /// # Errors
+    /// See [`Self::encode_within`].
+    pub fn encode_as(
+        &self,
+        dialect: JsonDialect,
+        message_path: &[u32],
+        json: &[u8],
+        bytes_max: usize,
+    ) -> Result<Vec<u8>, PayloadError> {
         let invalid = |error: &dyn std::fmt::Display| PayloadError(format!("not valid JSON: {error}"));
         let tree = || {
             let text = str::from_utf8(json).map_err(|error| invalid(&error))?;
             Json::parse_payload(text).map_err(|error| invalid(&error))
         };
         match &self.0 {
-            Parsed::Avro(schema) => schema.encode_json(&tree()?, bytes_max),
+            Parsed::Avro(schema) => schema.encode_json(&tree()?, dialect, bytes_max),
             Parsed::Json(schema) => schema.encode(json),
             Parsed::Protobuf(schema) => schema.encode_json(message_path, &tree()?),
         }

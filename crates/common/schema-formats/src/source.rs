@@ -85,3 +85,12 @@ pub enum Rendering {
     /// Protobuf without extensions and custom options.
     IgnoreExtensions,
 }
+
+/// How JSON spells Avro's unions, bytes and decimals. Protobuf and JSON Schema have only one form.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum JsonDialect {
+    /// The form that the commands and the console show.
+    Readable,
+    /// The JSON encoding of Avro's specification.
+    Standard,
+}

@@ -6,6 +6,7 @@ use base64::engine::general_purpose::STANDARD;
 use super::short::{list, short};
 use super::types::{Field, Graph, Kind, Members, NESTING_MAX, Type};
 use crate::json::Json;
+use crate::source::JsonDialect;
 use crate::value::decimal::Digits;
 
 /// Work budget per input value; `SPARE_STEPS` adds some for fields that take their defaults. Union branches
@@ -24,16 +25,22 @@ struct Encoder<'a> {
     steps_left: usize,
     /// The reason encoding was aborted, once a limit has been reached.
     stopped: Option<String>,
-    /// Whether the value is a field's default, in which a decimal is given as its bytes.
-    is_default: bool,
+    /// Whether the value is in the specification's encoding, as a field's default is. A decimal is then given as its bytes.
+    is_standard: bool,
 }
 
 /// Fails if the value does not match the schema. The message names the field.
-pub(super) fn encode(graph: &Graph, value: &Json, bytes_max: usize) -> Result<Vec<u8>, String> {
+pub(super) fn encode(
+    graph: &Graph,
+    value: &Json,
+    dialect: JsonDialect,
+    bytes_max: usize,
+) -> Result<Vec<u8>, String> {
     if graph.is_bare_bytes() {
         return bytes(value).ok_or_else(|| wrong(value, &graph[graph.root]));
     }
     let mut encoder = Encoder::new(graph, value, bytes_max);
+    encoder.is_standard = dialect == JsonDialect::Standard;
     match encoder.write(graph.root, value, 0) {
         Ok(()) => Ok(encoder.out),
         Err(reason) => Err(encoder.stopped.unwrap_or(reason)),
@@ -55,7 +62,7 @@ pub(super) fn named_branch(graph: &Graph, branches: &[usize], name: &str) -> Opt
 impl<'a> Encoder<'a> {
     fn new(graph: &'a Graph, value: &Json, bytes_max: usize) -> Self {
         let steps_left = count(value).saturating_mul(STEPS_PER_VALUE).saturating_add(SPARE_STEPS);
-        Self { graph, out: Vec::new(), bytes_max, steps_left, stopped: None, is_default: false }
+        Self { graph, out: Vec::new(), bytes_max, steps_left, stopped: None, is_standard: false }
     }
 
     /// Charges one step to the budget. After one failure, all later calls fail too.
@@ -90,7 +97,7 @@ impl<'a> Encoder<'a> {
         let wrong = || wrong(value, of);
         let out = &mut self.out;
         if let (Some(scale), Json::Number(text) | Json::String(text), false) =
-            (of.decimal_scale(), value, self.is_default)
+            (of.decimal_scale(), value, self.is_standard)
         {
             return write_decimal(text, scale, of, out);
         }
@@ -103,9 +110,13 @@ impl<'a> Encoder<'a> {
             }
             Kind::Long => varint::write_zigzag(value.as_i64().ok_or_else(wrong)?, out),
             Kind::Float | Kind::Double => {
-                let (number, is_exact) = float(value, of).ok_or_else(wrong)?;
+                let (number, is_exact) = match value.as_str().filter(|_| self.is_standard) {
+                    Some("Infinity") => (f64::INFINITY, true),
+                    Some("-Infinity") => (f64::NEG_INFINITY, true),
+                    _ => float(value, of).ok_or_else(wrong)?,
+                };
                 let is_integer = matches!(value, Json::Number(text) if !text.contains(['.', 'e', 'E']));
-                if is_integer && !is_exact && !self.is_default {
+                if is_integer && !is_exact && !self.is_standard {
                     return Err(format!("{} would lose digits as a {}", shown(value), of.full_name()));
                 }
                 match of.kind {
@@ -145,14 +156,14 @@ impl<'a> Encoder<'a> {
     }
 
     fn record(&mut self, fields: &Members<Field>, members: &[(String, Json)], depth: usize) -> Written {
-        let (mut given, was_default) = (by_position(fields, members)?, self.is_default);
+        let (mut given, was_standard) = (by_position(fields, members)?, self.is_standard);
         for (position, field) in fields.list.iter().enumerate() {
             let own = given.pop_if(|(at, _)| *at == position).map(|(_, value)| value);
             let value = own.or(field.default.as_ref().map(|default| &default.value));
             let value = value.ok_or_else(|| format!("field {} is missing", short(&field.name)))?;
-            self.is_default |= own.is_none();
+            self.is_standard |= own.is_none();
             let written = self.write(field.of, value, depth);
-            self.is_default = was_default;
+            self.is_standard = was_standard;
             written.map_err(|error| within(&field.name, &error))?;
         }
         Ok(())
@@ -191,7 +202,7 @@ impl<'a> Encoder<'a> {
         order.sort_by_cached_key(|index| {
             let of = &self.graph[branches[*index]];
             match (&of.kind, value) {
-                _ if self.is_default => 0,
+                _ if self.is_standard => 0,
                 (Kind::Bytes | Kind::Fixed(_), Json::String(_)) => u8::from(of.decimal_scale().is_none()),
                 (Kind::Double, _) if matches!(float(value, of), Some((_, false))) => 1,
                 (Kind::Float, _) if matches!(float(value, of), Some((_, false))) => 2,

@@ -43,7 +43,7 @@ fn on_small_stack(test: fn()) {
 
 impl Schema {
     fn encode(&self, value: &serde_json::Value) -> Result<Vec<u8>, PayloadError> {
-        self.encode_json(&Json::parse(&value.to_string()).unwrap(), 128 << 20)
+        self.encode_json(&Json::parse(&value.to_string()).unwrap(), crate::JsonDialect::Readable, 128 << 20)
     }
 
     fn decode(&self, payload: &[u8]) -> Result<String, PayloadError> {

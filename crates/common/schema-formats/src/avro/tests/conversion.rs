@@ -126,7 +126,9 @@ fn fixed_decimal_round_trips_and_is_tagged_as_bytes() {
 fn inexact_empty_and_oversized_decimals_are_refused() {
     let schema =
         parse(r#"["null", {"type": "bytes", "logicalType": "decimal", "precision": 17, "scale": 2}]"#);
-    let encode = |text: &str| schema.encode_json(&crate::json::Json::parse(text).unwrap(), usize::MAX);
+    let encode = |text: &str| {
+        schema.encode_json(&crate::json::Json::parse(text).unwrap(), crate::JsonDialect::Readable, usize::MAX)
+    };
     for (text, stored) in [
         ("9999999999999.99", "9999999999999.99"),
         ("999999999999999", "999999999999999.00"),
