@@ -104,6 +104,25 @@ impl ClientError {
         matches!(self, Self::Unreachable { .. } | Self::Disconnected { .. } | Self::TimedOut { .. })
     }
 
+    /// Returns whether the same request may succeed later, because the network, a leader or a coordinator has failed.
+    #[must_use]
+    pub fn is_retriable(&self) -> bool {
+        let Self::Refused { code, .. } = self else { return self.is_of_network() };
+        is_leader_change(*code) && *code != ErrorCode::UnknownTopicOrPartition
+            || matches!(
+                code,
+                ErrorCode::NotEnoughReplicas
+                    | ErrorCode::NotEnoughReplicasAfterAppend
+                    | ErrorCode::RequestTimedOut
+                    | ErrorCode::NetworkException
+                    | ErrorCode::BrokerNotAvailable
+                    | ErrorCode::NotController
+                    | ErrorCode::NotCoordinator
+                    | ErrorCode::CoordinatorNotAvailable
+                    | ErrorCode::CoordinatorLoadInProgress
+            )
+    }
+
     /// Returns whether the broker has left the cluster's metadata, so that another has its work.
     pub(crate) fn is_broker_departed(&self) -> bool {
         matches!(self, Self::Unreachable { reason, .. } if reason.starts_with(DEPARTED))

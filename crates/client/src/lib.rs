@@ -47,8 +47,8 @@ pub use options::ClientOptions;
 pub use producer::{Delivered, Delivery, DeliveryStatus, NewRecord, Producer, ProducerOptions};
 pub use properties::{Properties, PropertyError};
 pub use reader::{
-    AbortedTransactions, FetchedEpochs, RangeReader, RawBatches, Reader, ReaderOptions, Seek, Truncation,
-    Unavailable,
+    AbortedTransactions, FetchedEpochs, RangeReader, RawBatches, Reader, ReaderOptions, Seek, SingleFetch,
+    Truncation, Unavailable,
 };
 pub use record::Record;
 pub use schema_registry::{RegisteredSchema, SchemaId, SchemaRegistry};

@@ -22,6 +22,7 @@ use tokio::sync::Notify;
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
+use super::admin::groups::GroupOffset;
 use super::{ClientError, Cluster, Topic};
 pub use delivery::{Delivered, Delivery, DeliveryStatus};
 use identity::Identity;
@@ -93,7 +94,7 @@ type Key = (Arc<str>, i32);
 pub struct Producer {
     shared: Arc<Shared>,
     sender: JoinHandle<()>,
-    metadata_refresh: JoinHandle<()>,
+    metadata_refresh: Option<JoinHandle<()>>,
 }
 
 #[derive(Debug)]
@@ -102,6 +103,8 @@ struct Shared {
     options: ProducerOptions,
     /// How long a leader waits for its followers before it answers.
     ack_timeout: Duration,
+    /// See [`Producer::multiplexed`].
+    is_multiplexed: bool,
     queues: Mutex<Queues>,
     /// Notified when there are batches to send.
     work: Notify,
@@ -113,7 +116,7 @@ struct Shared {
 impl Drop for Producer {
     fn drop(&mut self) {
         self.sender.abort();
-        self.metadata_refresh.abort();
+        self.metadata_refresh.iter().for_each(JoinHandle::abort);
     }
 }
 
@@ -128,17 +131,38 @@ impl Producer {
     /// Like [`Self::new`], but leaders wait for their followers up to `ack_timeout` instead of the request timeout.
     #[must_use]
     pub fn with_ack_timeout(cluster: Arc<Cluster>, options: ProducerOptions, ack_timeout: Duration) -> Self {
+        Self::start(cluster, options, ack_timeout, false)
+    }
+
+    /// Creates a producer whose batches carry the records of independent callers, each of whom uses [`Self::send_group`].
+    ///
+    /// - A record that a broker rejects fails only its own group.
+    /// - Records fail at once if their topic is deleted, and after the delivery timeout even if they were never sent.
+    /// - An idle producer sends nothing, so the callers must refresh the topics' metadata.
+    #[must_use]
+    pub fn multiplexed(cluster: Arc<Cluster>, options: ProducerOptions, ack_timeout: Duration) -> Self {
+        Self::start(cluster, options, ack_timeout, true)
+    }
+
+    fn start(
+        cluster: Arc<Cluster>,
+        options: ProducerOptions,
+        ack_timeout: Duration,
+        is_multiplexed: bool,
+    ) -> Self {
         let shared = Arc::new(Shared {
             identity: Identity::new(&options),
             cluster,
             options,
             ack_timeout,
+            is_multiplexed,
             queues: Mutex::default(),
             work: Notify::new(),
             settled: Notify::new(),
         });
         let sender = tokio::spawn(sender::run(Arc::clone(&shared)));
-        let metadata_refresh = tokio::spawn(Arc::clone(&shared.cluster).refresh_topics());
+        let metadata_refresh =
+            (!is_multiplexed).then(|| tokio::spawn(Arc::clone(&shared.cluster).refresh_topics()));
         Self { shared, sender, metadata_refresh }
     }
 
@@ -203,6 +227,28 @@ impl Producer {
         Ok(delivery)
     }
 
+    /// Queues records of `topic` without waiting, so the caller must limit the buffered bytes. Records that name a partition must
+    /// name an existing one.
+    pub fn send_group(&self, topic: &Topic, records: &[NewRecord]) -> Vec<Delivery> {
+        let mut queues = self.shared.queues.lock();
+        queues.begin_group();
+        let push = |record| queues.push(&self.shared.options, record, &topic.partitions);
+        let deliveries = records.iter().map(push).collect();
+        let has_work = std::mem::take(&mut queues.has_woken_partition);
+        drop(queues);
+        if has_work {
+            self.shared.work.notify_one();
+        }
+        deliveries
+    }
+
+    /// Returns the time for which a quota still keeps brokers from reading this producer's requests.
+    #[must_use]
+    pub fn throttle_time(&self) -> Option<Duration> {
+        let until = self.shared.queues.lock().throttled_until?;
+        until.checked_duration_since(Instant::now())
+    }
+
     async fn topic_with_retries(&self, topic: &str) -> Result<Arc<Topic>, ClientError> {
         let deadline = Instant::now() + self.shared.options.delivery_timeout;
         loop {
@@ -246,6 +292,14 @@ impl Producer {
             self.shared.work.notify_one();
             settled.await;
         }
+    }
+
+    /// Commits offsets of a group without members if, and when, the current transaction commits.
+    ///
+    /// # Errors
+    /// A coordinator refuses, or is unavailable. The transaction must then be aborted.
+    pub async fn add_offsets(&self, group: &str, offsets: &[GroupOffset]) -> Result<(), ClientError> {
+        self.shared.identity.add_offsets(&self.shared.cluster, group, offsets).await
     }
 
     /// Commits the current transaction, which began with the first record after the previous one ended.

@@ -9,6 +9,7 @@ pub(crate) mod outage;
 mod ranges;
 mod raw;
 mod seek;
+mod single;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::ops::Range;
@@ -34,6 +35,7 @@ use fetch::{Fetch, FetchPosition, Response, batches_of};
 pub use outage::Unavailable;
 pub use ranges::RangeReader;
 pub use raw::RawBatches;
+pub use single::SingleFetch;
 
 pub(crate) const DAMAGE_HINT: &str = "the broker's records are damaged; run `ottla doctor`";
 pub use seek::Seek;

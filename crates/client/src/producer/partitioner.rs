@@ -55,7 +55,7 @@ impl Partitioner {
         let first = if self.is_round_robin { 0 } else { usize::try_from(now_ms & 0xffff).unwrap_or(0) };
         let turn = self.turns.entry(Arc::clone(&record.topic)).or_insert_with(|| start_at(first));
         let is_over = self.is_round_robin
-            || turn.index >= count
+            || partitions.get(turn.index).is_none_or(|it| it.leader.is_none())
             || BATCH_HEADER_LEN + turn.bytes + record_bytes > batch_bytes
             || (turn.bytes >= SLOW_BYTES && now_ms - turn.started_ms >= SLOW_MS);
         if is_over && turn.bytes > 0 {

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 use bytes::Bytes;
-use model::BatchBuilder;
+use model::{BatchBuilder, clamp};
 use tokio::sync::watch;
 use tokio::time::Instant;
 
@@ -26,6 +26,12 @@ pub(super) struct Queues {
     is_flushing: bool,
     pub(super) stops_on_failure: bool,
     is_stopped: bool,
+    /// Number of the group to which new records belong.
+    group: u64,
+    /// Whether a record was queued for a partition that had no batch in flight.
+    pub(super) has_woken_partition: bool,
+    /// End of the latest throttle time that a broker has reported.
+    pub(super) throttled_until: Option<Instant>,
 }
 
 #[derive(Debug, Default)]
@@ -54,6 +60,10 @@ pub(super) struct Batch {
     pub(super) culprit: Option<i32>,
     /// In a part of a batch that was split, the index of its first record in the original.
     split_at: Option<i32>,
+    /// The group of the last record.
+    group: u64,
+    /// The indexes at which a further group begins.
+    group_starts: Vec<i32>,
     outcome: watch::Sender<Outcomes>,
 }
 
@@ -67,6 +77,10 @@ impl Queues {
         let is_empty = self.queues.values().all(|queue| queue.batches.is_empty() && !queue.is_busy);
         self.is_flushing = !is_empty;
         is_empty
+    }
+
+    pub(super) fn begin_group(&mut self) {
+        self.group += 1;
     }
 
     pub(super) fn push(
@@ -89,6 +103,7 @@ impl Queues {
         let partition =
             self.partitioner.choose(record, record_bytes, options.batch_bytes, partitions, now_ms);
         let queue = self.queues.entry((Arc::clone(&record.topic), partition)).or_default();
+        self.has_woken_partition |= !queue.is_busy;
         let has_room = |batch: &Batch| {
             !batch.is_closed()
                 && (batch.records == 0 || batch.builder.size_bytes() + record_bytes <= options.batch_bytes)
@@ -106,19 +121,23 @@ impl Queues {
         self.waiting_bytes += added;
         let index = batch.records;
         batch.records += 1;
+        if std::mem::replace(&mut batch.group, self.group) != self.group && index > 0 {
+            batch.group_starts.push(index);
+        }
         Delivery { outcome: batch.outcome.subscribe(), partition, index }
     }
 
-    /// Takes the batches that are ready. Also returns the time at which the next one becomes ready if no
-    /// further record arrives.
+    /// Takes the batches that are ready, of the partitions that `may_send`. Also returns the time at which the next one
+    /// becomes ready if no further record arrives.
     pub(super) fn take(
         &mut self,
         options: &ProducerOptions,
         now: Instant,
+        may_send: impl Fn(&Key) -> bool,
     ) -> (Vec<(Key, Batch)>, Option<Instant>) {
         let (mut ready, mut wake_at) = (Vec::new(), None);
         for (key, queue) in self.queues.iter_mut().filter(|(_, queue)| !queue.is_busy) {
-            let Some(batch) = queue.batches.front() else { continue };
+            let Some(batch) = queue.batches.front().filter(|_| may_send(key)) else { continue };
             let waits_no_longer = self.is_flushing
                 || batch.is_closed()
                 || queue.batches.len() > 1
@@ -174,11 +193,17 @@ impl Queues {
 
     /// Requeues the halves of a batch that was rejected. They take over its sequence numbers.
     pub(super) fn put_back_halves(&mut self, key: &Key, [first, second]: [Batch; 2], now: Instant) {
-        if let Some(queue) = self.queues.get_mut(key) {
-            queue.sequence = queue.sequence.wrapping_sub(first.records + second.records) & i32::MAX;
-        }
+        self.release_sequences(key, &first);
+        self.release_sequences(key, &second);
         self.put_back(key, second, now);
         self.put_back(key, first, now);
+    }
+
+    /// Lets the next batch use the sequence numbers of the one in flight, which must not have been appended.
+    pub(super) fn release_sequences(&mut self, key: &Key, batch: &Batch) {
+        if let Some(queue) = self.queues.get_mut(key) {
+            queue.sequence = queue.sequence.wrapping_sub(batch.records) & i32::MAX;
+        }
     }
 
     /// Completes a batch that was written or has failed permanently.
@@ -220,6 +245,8 @@ impl Batch {
             may_be_written: false,
             culprit: None,
             split_at: None,
+            group: 0,
+            group_starts: Vec::new(),
             outcome,
         }
     }
@@ -229,7 +256,12 @@ impl Batch {
         self.built.is_some() || self.split_at.is_some()
     }
 
-    /// Splits a batch that was sent. Returns `None` if it has one record, or if the halves could duplicate an earlier attempt.
+    pub(super) fn has_several_groups(&self) -> bool {
+        !self.group_starts.is_empty()
+    }
+
+    /// Splits a batch that was sent, between two groups if it has several. Returns `None` if it has one record, or if the halves
+    /// could duplicate an earlier attempt.
     pub(super) fn halves(&self, key: &Key, options: &ProducerOptions) -> Option<[Self; 2]> {
         let bytes = self.built.clone().filter(|_| self.records > 1 && !self.may_be_written)?;
         let mut records = Vec::new();
@@ -248,9 +280,13 @@ impl Batch {
                 part.builder.push(record.timestamp, record.key.as_deref(), record.value.as_deref(), &headers);
                 part.records += 1;
             }
+            let starts = self.group_starts.iter().map(|start| start - index);
+            part.group_starts = starts.filter(|start| (1..part.records).contains(start)).collect();
             Some(part)
         };
-        let (first, second) = records.split_at(records.len() / 2);
+        let middle = self.group_starts.get(self.group_starts.len() / 2);
+        let (first, second) =
+            records.split_at(middle.map_or(records.len() / 2, |start| clamp::limit(*start)));
         let first = part(first, 0, self.bytes / 2)?;
         let second = part(second, first.records, self.bytes - first.bytes)?;
         Some([first, second])
@@ -274,6 +310,30 @@ mod tests {
     use crate::DeliveryStatus;
 
     #[test]
+    fn a_batch_is_split_only_between_its_groups_while_it_has_several() {
+        let options = ProducerOptions::default();
+        let mut queues = Queues::default();
+        for count in [5, 1, 2] {
+            queues.begin_group();
+            for _ in 0..count {
+                queues.push(&options, &NewRecord { partition: Some(0), ..NewRecord::default() }, &[]);
+            }
+        }
+        let (key, batch) = queues.take(&options, Instant::now(), |_| true).0.remove(0);
+        let mut pending = vec![batch];
+        let mut parts = Vec::new();
+        while let Some(mut batch) = pending.pop() {
+            if batch.has_several_groups() {
+                queues.build(&key, &mut batch, None, false);
+                pending.extend(batch.halves(&key, &options).unwrap().into_iter().rev());
+            } else {
+                parts.push((batch.split_at, batch.records));
+            }
+        }
+        assert_eq!(parts, [(Some(0), 5), (Some(5), 1), (Some(6), 2)]);
+    }
+
+    #[test]
     fn failure_stops_the_queues_and_each_record_has_its_own_status() {
         let options = ProducerOptions::default();
         let mut queues = Queues { stops_on_failure: true, ..Queues::default() };
@@ -281,7 +341,7 @@ mod tests {
             queues.push(&options, &NewRecord { partition: Some(partition), ..NewRecord::default() }, &[])
         };
         let sent = [0, 0, 1, 2].map(|partition| push(&mut queues, partition));
-        let (mut in_flight, _) = queues.take(&options, Instant::now());
+        let (mut in_flight, _) = queues.take(&options, Instant::now(), |_| true);
         in_flight.sort_by_key(|(key, _)| std::cmp::Reverse(key.1));
         let queued = push(&mut queues, 0);
 

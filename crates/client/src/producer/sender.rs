@@ -21,17 +21,33 @@ use crate::cluster::Target;
 
 /// Backoff before a batch is retried.
 const PAUSE: Duration = Duration::from_millis(50);
+/// Requests that a multiplexed producer has in flight to one leader. Records that arrive meanwhile share the next request, which
+/// replaces a linger time.
+const MULTIPLEXED_IN_FLIGHT_MAX: usize = 2;
 
 pub(super) async fn run(shared: Arc<Shared>) {
     let mut requests = JoinSet::new();
+    let mut in_flight: BTreeMap<BrokerId, usize> = BTreeMap::new();
     loop {
-        let (ready, wake_at) = shared.queues.lock().take(&shared.options, Instant::now());
+        let is_full =
+            |leader| in_flight.get(&leader).is_some_and(|count| *count >= MULTIPLEXED_IN_FLIGHT_MAX);
+        let may_send = |key: &Key| {
+            !(shared.is_multiplexed && shared.cluster.known_leader(&key.0, key.1).is_some_and(is_full))
+        };
+        let (ready, wake_at) = shared.queues.lock().take(&shared.options, Instant::now(), may_send);
         let mut by_leader: BTreeMap<Option<BrokerId>, Vec<(Key, Batch)>> = BTreeMap::new();
         for (key, batch) in ready {
             by_leader.entry(shared.cluster.known_leader(&key.0, key.1)).or_default().push((key, batch));
         }
         for (leader, batches) in by_leader {
-            requests.spawn(send(Arc::clone(&shared), leader, batches));
+            if let Some(leader) = leader {
+                *in_flight.entry(leader).or_default() += 1;
+            }
+            let shared = Arc::clone(&shared);
+            requests.spawn(async move {
+                send(&shared, leader, batches).await;
+                leader
+            });
         }
         let wake = async {
             match wake_at {
@@ -41,7 +57,12 @@ pub(super) async fn run(shared: Arc<Shared>) {
         };
         tokio::select! {
             () = shared.work.notified() => {}
-            Some(_) = requests.join_next() => {}
+            Some(ended) = requests.join_next() => match ended {
+                Ok(Some(leader)) => { in_flight.entry(leader).and_modify(|count| *count = count.saturating_sub(1)); }
+                Ok(None) => {}
+                // The leader of a request that panicked is unknown, and must not stay blocked.
+                Err(_) => in_flight.clear(),
+            },
             () = wake => {}
         }
     }
@@ -49,42 +70,89 @@ pub(super) async fn run(shared: Arc<Shared>) {
 
 /// Sends one Produce request. If the leader is unknown, looks up that of the first partition and requeues the
 /// other batches.
-async fn send(shared: Arc<Shared>, leader: Option<BrokerId>, mut batches: Vec<(Key, Batch)>) {
+async fn send(shared: &Shared, leader: Option<BrokerId>, mut batches: Vec<(Key, Batch)>) {
+    if shared.is_multiplexed {
+        batches = fail_undeliverable(shared, batches).await;
+    }
     if leader.is_none() && batches.len() > 1 {
         let mut queues = shared.queues.lock();
         batches.drain(1..).for_each(|(key, batch)| queues.put_back(&key, batch, Instant::now() + PAUSE));
+        // The lookup may wait for an election, which must not delay the other partitions.
+        shared.work.notify_one();
     }
-    let answers = exchange(&shared, leader, &mut batches).await;
-    let mut must_renew = false;
+    let answers = if batches.is_empty() { Vec::new() } else { exchange(shared, leader, &mut batches).await };
     for ((key, batch), answer) in batches.into_iter().zip(answers) {
         let now = Instant::now();
         let code = answer.as_ref().err().and_then(ClientError::code);
-        if matches!(code, Some(ErrorCode::MessageTooLarge | ErrorCode::RecordListTooLarge))
-            && let Some(halves) = batch.halves(&key, &shared.options)
-        {
+        let may_pass_in_parts = is_too_large(code) || is_invalid_record(code) && batch.has_several_groups();
+        if may_pass_in_parts && let Some(halves) = batch.halves(&key, &shared.options) {
             shared.queues.lock().put_back_halves(&key, halves, now);
             continue;
         }
         match answer {
+            Ok(offset) => shared.queues.lock().settle(&key, &batch, Ok(offset)),
             // An earlier attempt was written, but its response was lost.
-            Err(error) if error.code() == Some(ErrorCode::DuplicateSequenceNumber) => {
+            Err(_) if code == Some(ErrorCode::DuplicateSequenceNumber) => {
                 shared.queues.lock().settle(&key, &batch, Ok(-1));
             }
             Err(error) if is_transient(&error) && now < batch.opened + shared.options.delivery_timeout => {
                 shared.cluster.forget_topic(&key.0);
                 shared.queues.lock().put_back(&key, batch, now + PAUSE);
             }
-            outcome => {
-                must_renew |= outcome.is_err();
-                shared.queues.lock().settle(&key, &batch, outcome);
-            }
+            Err(error) => fail(shared, &key, &batch, error),
         }
     }
-    if must_renew && shared.identity.transactional_id().is_none() {
+    shared.settled.notify_waiters();
+}
+
+/// Fails the batches that have expired in their queue, or whose topic is deleted or denied. Returns the others.
+async fn fail_undeliverable(shared: &Shared, batches: Vec<(Key, Batch)>) -> Vec<(Key, Batch)> {
+    let mut deliverable = Vec::with_capacity(batches.len());
+    for (key, batch) in batches {
+        let error = if batch.built.is_none() && batch.opened.elapsed() >= shared.options.delivery_timeout {
+            let message = Some("earlier records of the partition could not be written".to_owned());
+            let what = format!("records for {}-{}", key.0, key.1);
+            Some(ClientError::Refused { code: ErrorCode::RequestTimedOut, message, what })
+        } else if shared.cluster.cached_topic(&key.0).is_none() {
+            Box::pin(shared.cluster.topic(&key.0)).await.err().filter(|error| {
+                matches!(
+                    error.code(),
+                    Some(ErrorCode::UnknownTopicOrPartition | ErrorCode::TopicAuthorizationFailed)
+                )
+            })
+        } else {
+            None
+        };
+        match error {
+            Some(error) => fail(shared, &key, &batch, error),
+            None => deliverable.push((key, batch)),
+        }
+    }
+    deliverable
+}
+
+/// Completes a batch that has failed permanently, and closes the gap in its partition's sequence numbers.
+fn fail(shared: &Shared, key: &Key, batch: &Batch, error: ClientError) {
+    let code = error.code();
+    let is_rejected = !batch.may_be_written
+        && (is_too_large(code)
+            || is_invalid_record(code)
+            || code == Some(ErrorCode::TopicAuthorizationFailed));
+    // Brokers remember every producer ID, so the invalid requests of a server's callers must not cost one each.
+    if shared.is_multiplexed && is_rejected && batch.built.is_some() {
+        shared.queues.lock().release_sequences(key, batch);
+    } else if batch.built.is_some() && shared.identity.transactional_id().is_none() {
         shared.identity.renew();
     }
-    shared.settled.notify_waiters();
-    shared.work.notify_one();
+    shared.queues.lock().settle(key, batch, Err(error));
+}
+
+fn is_too_large(code: Option<ErrorCode>) -> bool {
+    matches!(code, Some(ErrorCode::MessageTooLarge | ErrorCode::RecordListTooLarge))
+}
+
+fn is_invalid_record(code: Option<ErrorCode>) -> bool {
+    matches!(code, Some(ErrorCode::InvalidRecord | ErrorCode::InvalidTimestamp))
 }
 
 /// Sends the batches and returns one result for each.
@@ -96,6 +164,10 @@ async fn exchange(
     let count = batches.len();
     match try_exchange(shared, leader, batches).await {
         Ok((request, response)) => {
+            if response.throttle_time_ms > 0 {
+                let until = Instant::now() + clamp::timeout(response.throttle_time_ms);
+                shared.queues.lock().throttled_until = Some(until);
+            }
             let answers = batches.iter_mut().map(|(key, batch)| {
                 let answer = partition_response(key, &request, &response);
                 batch.culprit = answer

@@ -1,6 +1,6 @@
 //! Decodes fetched bytes into records. Pure: no I/O.
 
-use std::ops::Range;
+use std::ops::{ControlFlow, Range};
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -32,6 +32,19 @@ impl Fetched<'_> {
     /// # Errors
     /// Describes the data that could not be decoded.
     pub(crate) fn decode(self, out: &mut Vec<Record>) -> Result<i64, String> {
+        self.visit(DECOMPRESSED_BYTES_MAX, |record| {
+            out.push(record);
+            ControlFlow::Continue(())
+        })
+    }
+
+    /// Passes the records to `accept` until it refuses one, and returns the next offset to fetch. A batch may have `batch_bytes_max`
+    /// when it is decompressed.
+    pub(crate) fn visit(
+        self,
+        batch_bytes_max: usize,
+        mut accept: impl FnMut(Record) -> ControlFlow<()>,
+    ) -> Result<i64, String> {
         let mut aborted = AbortedTransactions::new(&self.aborted);
         let mut next = self.wanted.start;
         let bytes = self.bytes.clone();
@@ -49,8 +62,10 @@ impl Fetched<'_> {
             next = header.next_offset().0;
             if !is_skipped {
                 let at = || format!("the batch at offset {}", header.base_offset);
-                self.records(&header, &bytes.slice_ref(whole), out)
-                    .map_err(|error| format!("{}: {error}", at()))?;
+                let refused = self.records(&header, &bytes.slice_ref(whole), batch_bytes_max, &mut accept);
+                if let Some(offset) = refused.map_err(|error| format!("{}: {error}", at()))? {
+                    return Ok(offset);
+                }
             }
             if next >= self.wanted.end {
                 return Ok(self.wanted.end);
@@ -59,13 +74,19 @@ impl Fetched<'_> {
         Ok(next)
     }
 
-    fn records(&self, header: &BatchHeader, batch: &Bytes, out: &mut Vec<Record>) -> Result<(), String> {
+    /// Returns the offset of the record that `accept` has refused.
+    fn records(
+        &self,
+        header: &BatchHeader,
+        batch: &Bytes,
+        bytes_max: usize,
+        accept: &mut impl FnMut(Record) -> ControlFlow<()>,
+    ) -> Result<Option<i64>, String> {
         let codec = header.attributes.compression().map_err(|error| error.to_string())?;
         let mut block = batch.slice(BATCH_HEADER_LEN..);
         if codec != Compression::None {
             let mut plain = Vec::new();
-            decompress(codec, &block, DECOMPRESSED_BYTES_MAX, &mut plain)
-                .map_err(|error| error.to_string())?;
+            decompress(codec, &block, bytes_max, &mut plain).map_err(|error| error.to_string())?;
             block = plain.into();
         }
         let timestamp_type = header.attributes.timestamp_type();
@@ -77,7 +98,7 @@ impl Fetched<'_> {
                 continue;
             }
             let timestamp = timestamp_of(header, record.timestamp_delta);
-            out.push(Record {
+            let flow = accept(Record {
                 topic: Arc::clone(self.topic),
                 partition: self.partition,
                 offset,
@@ -88,8 +109,11 @@ impl Fetched<'_> {
                 value: record.value.map(share),
                 headers: record.headers.map(|(name, value)| (share(name), value.map(share))).collect(),
             });
+            if flow.is_break() {
+                return Ok(Some(offset));
+            }
         }
-        Ok(())
+        Ok(None)
     }
 }
 
