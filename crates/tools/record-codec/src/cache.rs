@@ -20,6 +20,10 @@ impl<K: Clone + Eq + Hash, V> Cache<K, V> {
         Self { entries: HashMap::new(), order: VecDeque::new(), bytes: 0 }
     }
 
+    pub(crate) fn bytes(&self) -> usize {
+        self.bytes
+    }
+
     pub(crate) fn get(&self, key: &K) -> Option<&V> {
         self.entries.get(key)
     }

@@ -14,7 +14,7 @@ use schema_formats::connect;
 use schema_formats::connect_envelope::ConnectType;
 use schema_formats::framing::{self, Frame};
 use schema_formats::value::{JsonText, Typed, Visitor};
-use schema_formats::{Format, PayloadError, Schema, parse_json};
+use schema_formats::{Format, JsonDialect, PayloadError, Schema, parse_json};
 use serde_json::value::RawValue;
 use tokio::time::Instant;
 
@@ -110,6 +110,12 @@ impl Decoder {
         Self { registry, mode, cache: Cache::new(), unknown: [0; 2], outage: None }
     }
 
+    /// Returns the size of the cached schemas' texts.
+    #[must_use]
+    pub fn cached_bytes(&self) -> usize {
+        self.cache.bytes()
+    }
+
     /// Finds the schema of a record's key or value. Returns `None` if it is null or has no schema id.
     ///
     /// # Errors
@@ -170,7 +176,7 @@ impl Decoder {
 
     async fn fetch(&self, key: &Key) -> Result<(Known, usize), LoadError> {
         let subject = key.place.as_ref().map(|(topic, part)| part.subject(topic));
-        let stored = self.registry.by_id(key.id, subject.as_deref()).await.map_err(LoadError::Registry)?;
+        let stored = self.registry.by_id(key.id, subject.as_deref()).await?;
         // A subject in a context is `:.context:name`, and topic names have no colon.
         let name = stored.subject.as_deref().and_then(|subject| subject.rsplit(':').next());
         let is_of_topic = subject.is_some() && name == subject.as_deref();
@@ -235,10 +241,18 @@ impl Encoded {
     /// # Errors
     /// The payload does not match the schema.
     pub fn decode(&self, bytes_max: usize) -> Result<DecodedJson, PayloadError> {
+        self.decode_as(JsonDialect::Readable, bytes_max)
+    }
+
+    /// Like [`Self::decode`], with a choice of dialect.
+    ///
+    /// # Errors
+    /// The payload does not match the schema.
+    pub fn decode_as(&self, dialect: JsonDialect, bytes_max: usize) -> Result<DecodedJson, PayloadError> {
         let (message_path, payload) = self.split()?;
         if let Some(schema) = &self.schema {
             let JsonText { text, is_truncated, has_unknown_fields } =
-                schema.decode_within(&message_path, payload, bytes_max)?;
+                schema.decode_as(dialect, &message_path, payload, bytes_max)?;
             return Ok(DecodedJson { text: text.into(), is_truncated, has_unknown_fields });
         }
         if self.mode == Mode::Detect {

@@ -4,7 +4,7 @@ use std::collections::HashMap;
 
 use client::{NewRecord, SchemaId};
 use schema_formats::layout::Layout;
-use schema_formats::{ENCODED_BYTES_MAX, Format, PayloadError, Schema, SchemaError, framing};
+use schema_formats::{ENCODED_BYTES_MAX, Format, JsonDialect, PayloadError, Schema, SchemaError, framing};
 use serde_json::Value;
 use serde_json::value::RawValue;
 
@@ -22,6 +22,7 @@ pub struct Encoder {
     is_message_selected: bool,
     id: framing::SchemaId,
     bytes_max: usize,
+    dialect: JsonDialect,
 }
 
 impl Encoder {
@@ -48,6 +49,7 @@ impl Encoder {
             is_message_selected: message.is_some(),
             id,
             bytes_max: ENCODED_BYTES_MAX,
+            dialect: JsonDialect::Readable,
         })
     }
 
@@ -55,6 +57,18 @@ impl Encoder {
     #[must_use]
     pub fn with_bytes_max(self, bytes_max: usize) -> Self {
         Self { bytes_max, ..self }
+    }
+
+    /// Selects the dialect. The standard one also takes the JSON literally: strings need their quotes, and a Protobuf value is
+    /// always of the selected message.
+    #[must_use]
+    pub fn with_dialect(self, dialect: JsonDialect) -> Self {
+        Self { dialect, ..self }
+    }
+
+    #[must_use]
+    pub fn format(&self) -> Format {
+        self.schema.format()
     }
 
     #[must_use]
@@ -98,7 +112,7 @@ impl Encoder {
     /// Encodes `{"shop.Refund": {…}}` as that Protobuf message, and other JSON as the first message that has all its fields.
     /// Returns the tag and the payload, or `None` if there is no such message.
     fn encode_other_message(&self, json: &[u8]) -> Option<Result<Tagged, PayloadError>> {
-        (self.schema.format() == Format::Protobuf).then_some(())?;
+        (self.schema.format() == Format::Protobuf && self.dialect == JsonDialect::Readable).then_some(())?;
         let members: HashMap<String, &RawValue> = serde_json::from_slice(json).ok()?;
         let path_of = |name: &str| self.schema.message_path(Some(name)).ok();
         let only = members.iter().next().filter(|_| members.len() == 1);
@@ -112,7 +126,10 @@ impl Encoder {
     }
 
     fn payload(&self, json: &[u8]) -> Result<Vec<u8>, PayloadError> {
-        self.schema.encode_within(&self.message_path, json, self.bytes_max).or_else(|error| {
+        self.schema.encode_as(self.dialect, &self.message_path, json, self.bytes_max).or_else(|error| {
+            if self.dialect == JsonDialect::Standard {
+                return Err(error);
+            }
             // An Avro string needs no JSON quotes.
             let is_bare = matches!(serde_json::from_slice(json), Err(_) | Ok(Value::Number(_)));
             // In a union with a string, a truncated object or array must not pass for that string.

@@ -14,6 +14,7 @@ mod internal;
 mod json;
 mod load;
 mod part;
+mod selection;
 
 pub use bare::{Bare, BareFormat};
 pub use decoder::{DecodedJson, Decoder, Encoded, Mode, Reason, Undecoded};
@@ -22,3 +23,4 @@ pub use internal::InternalTopic;
 pub use json::{json_of_bytes, write_json};
 pub use load::{LoadError, load};
 pub use part::Part;
+pub use selection::{SchemaSelector, SchemaSource, SelectedSchema, SubjectStrategy};

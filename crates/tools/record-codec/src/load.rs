@@ -14,6 +14,26 @@ pub enum LoadError {
     Invalid(String),
 }
 
+impl LoadError {
+    /// Returns whether there is no registry, or it lacks the latest version of `subject`. A missing reference does not count.
+    #[must_use]
+    pub fn is_missing(&self, subject: &str) -> bool {
+        match self {
+            Self::Registry(RegistryError::Absent(_)) => true,
+            Self::Registry(RegistryError::Refused { status: 404, path, .. }) => {
+                *path == format!("/subjects/{subject}/versions/latest")
+            }
+            _ => false,
+        }
+    }
+}
+
+impl From<RegistryError> for LoadError {
+    fn from(error: RegistryError) -> Self {
+        Self::Registry(error)
+    }
+}
+
 impl fmt::Display for LoadError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -35,8 +55,7 @@ pub async fn load(
 ) -> Result<(Schema, usize), LoadError> {
     let invalid = |error: &dyn fmt::Display| LoadError::Invalid(error.to_string());
     let format = definition.kind.parse().map_err(|error| invalid(&error))?;
-    let referenced =
-        registry.referenced_schemas(subject, &definition.references).await.map_err(LoadError::Registry)?;
+    let referenced = registry.referenced_schemas(subject, &definition.references).await?;
     let text = definition.text.clone();
     let bytes = text.len() + referenced.iter().map(|schema| schema.text.len()).sum::<usize>();
     let parsed = tokio::task::spawn_blocking(move || {

@@ -6,12 +6,12 @@ use std::time::Duration;
 use axum::http::StatusCode;
 use bytes::Bytes;
 use client::partitioning::{self, PlacementError};
-use client::schema_registry::{RegistryError, Version};
+use client::schema_registry::RegistryError;
 use client::text::shell_quote;
 use client::{NewRecord, Producer, ProducerOptions, SchemaId, SchemaRegistry};
 use model::{ErrorCode, clamp};
 use plans::{Operation, Permission};
-use record_codec::{Encoder, Part};
+use record_codec::{LoadError, Part, SchemaSelector, SelectedSchema};
 use serde::Deserialize;
 use serde_json::json;
 use tokio::sync::Semaphore;
@@ -24,9 +24,6 @@ use crate::user::User;
 
 /// How long the leader waits for the in-sync replicas.
 const ACK_TIMEOUT: Duration = Duration::from_secs(10);
-/// Limits on the JSON of a key or value, whose tree takes many times its size, and on its encoding.
-const JSON_BYTES_MAX: usize = 1 << 20;
-const ENCODED_BYTES_MAX: usize = 8 << 20;
 /// Bounds the memory of the key samples that are being read. The limit on connections bounds the queue.
 static SAMPLES: Semaphore = Semaphore::const_new(2);
 
@@ -58,18 +55,13 @@ pub(crate) async fn produce(user: &User, topic: &str, draft: &Draft) -> Result<P
     };
     let mut schemas = Vec::new();
     for (part, text) in [(Part::Key, &draft.key), (Part::Value, &draft.value)] {
-        let Some(text) = text.as_ref().filter(|_| !draft.raw) else { continue };
-        let Some((id, encoder)) = Box::pin(latest_encoder(user, topic, part)).await? else { continue };
-        if text.len() > JSON_BYTES_MAX {
-            let (name, limit) = (part.name(), JSON_BYTES_MAX >> 20);
-            return Err(Failure::bad(format!(
-                "the {name} is larger than {limit} MiB: encode it with ottla produce"
-            )));
+        if text.is_none() || draft.raw {
+            continue;
         }
-        let encoded = compute::run(move || encoder.encode(&mut record).map(|()| record)).await?;
-        let mismatch =
-            |error| format!("failed to encode with schema {id} of {}: {error}", part.subject(topic));
-        record = encoded.map_err(|error| Failure::bad(mismatch(error)))?;
+        let Some(schema) = Box::pin(latest_schema(user, topic, part)).await? else { continue };
+        let id = SchemaId::Number(schema.id);
+        let encoded = compute::run(move || schema.encode(&mut record).map(|()| record)).await?;
+        record = encoded.map_err(|error| Failure::bad(error.0))?;
         schemas.push((part, id));
     }
     // Other producers choose the partition by the encoded key too.
@@ -83,34 +75,21 @@ pub(crate) async fn produce(user: &User, topic: &str, draft: &Draft) -> Result<P
 }
 
 /// Returns the latest schema of the topic's keys or values, if there is one.
-async fn latest_encoder(
-    user: &User,
-    topic: &str,
-    part: Part,
-) -> Result<Option<(SchemaId, Encoder)>, Failure> {
-    let (registry, subject) = (SchemaRegistry::of_cluster(Arc::clone(&user.cluster)), part.subject(topic));
-    let failed = |status, cause: &dyn std::fmt::Display| {
-        Failure::new(
-            status,
-            format!(
-                "failed to load the schema {subject}: {cause}; retry, or write the message without a schema"
-            ),
-        )
+async fn latest_schema(user: &User, topic: &str, part: Part) -> Result<Option<SelectedSchema>, Failure> {
+    let registry = SchemaRegistry::of_cluster(Arc::clone(&user.cluster));
+    let error = match SchemaSelector::latest(part).select(&registry, topic).await {
+        Ok(schema) => return Ok(Some(schema)),
+        Err(error) if error.is_missing(&part.subject(topic)) => return Ok(None),
+        Err(error) => error,
     };
-    let stored = match registry.version(&subject, Version::Latest, false).await {
-        Ok(stored) => stored,
-        Err(RegistryError::Absent(_) | RegistryError::Refused { status: 404, .. }) => return Ok(None),
-        Err(error @ RegistryError::Refused { status: 401 | 403, .. }) => {
-            return Err(failed(StatusCode::FORBIDDEN, &error));
-        }
-        Err(error) => return Err(failed(StatusCode::BAD_GATEWAY, &error)),
+    let status = match error {
+        LoadError::Registry(RegistryError::Refused { status: 401 | 403, .. }) => StatusCode::FORBIDDEN,
+        _ => StatusCode::BAD_GATEWAY,
     };
-    let unusable = |cause: &dyn std::fmt::Display| failed(StatusCode::BAD_GATEWAY, cause);
-    let id = stored.id.map(SchemaId::Number).ok_or_else(|| unusable(&"it has no id"))?;
-    let loaded = record_codec::load(&registry, stored.subject.as_deref(), &stored.definition).await;
-    let (schema, _) = loaded.map_err(|error| unusable(&error))?;
-    let encoder = Encoder::new(part, id, schema, None).map_err(|error| unusable(&error))?;
-    Ok(Some((id, encoder.with_bytes_max(ENCODED_BYTES_MAX))))
+    let subject = part.subject(topic);
+    let message =
+        format!("failed to load the schema {subject}: {error}; retry, or write the message without a schema");
+    Err(Failure::new(status, message))
 }
 
 /// Returns the record's partition, or else that of its key, after checking that the user may write to it.
