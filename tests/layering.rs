@@ -58,6 +58,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
     ("record-codec", &["model", "protocol", "client", "schema-formats"]),
     ("query", &["model", "client", "schema-formats", "units", "values"]),
     ("redrive", &["model", "protocol", "config", "diagnosis", "client", "plans", "query", "record-codec"]),
+    ("rest", &["model", "security", "supervisor", "client", "record-codec", "schema-formats", "values"]),
     ("plans", &["model", "protocol", "security", "config", "client", "health"]),
     ("command-support", &["model", "config", "platform", "client", "plans", "query"]),
     (
@@ -160,7 +161,9 @@ const MAY_USE: &[(&str, &[&str])] = &[
             "share",
             "tiering",
             "transactions",
+            "client",
             "console",
+            "rest",
         ],
     ),
     (
@@ -273,7 +276,7 @@ fn layers_do_not_reach_upwards_even_indirectly() {
         for used in &reached {
             let is_forbidden = match (layer(name), name.as_str()) {
                 ("common", _) => ["engine", "broker", "tools"].contains(&layer(used)),
-                // It embeds the console, which is a client.
+                // It embeds the console and the HTTP API, which are clients.
                 (_, "server") => false,
                 // It is a client of another cluster.
                 (_, "mirroring") if used == "client" => false,
@@ -302,6 +305,7 @@ fn client_tools_do_not_depend_on_the_engine_even_indirectly() {
         "commands",
         "kafka-tools",
         "console",
+        "rest",
     ];
     const ENGINE: &[&str] =
         &["storage", "coordinator", "remote-store", "network", "replication", "controller"];

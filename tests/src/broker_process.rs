@@ -126,6 +126,7 @@ impl BrokerProcess {
         command.arg("--override").arg("ottla.metrics.listener=127.0.0.1:0");
         command.arg("--override").arg("ottla.console.listener=none");
         command.arg("--override").arg("ottla.registry.listener=none");
+        command.arg("--override").arg("ottla.rest.listener=none");
         // Otherwise retention deletes records with old timestamps if a test takes more than 30 seconds. Its own tests override this.
         command.arg("--override").arg("log.initial.task.delay.ms=3600000");
         for pair in &overrides {

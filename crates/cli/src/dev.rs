@@ -47,7 +47,7 @@ pub(super) struct DevArgs {
     #[arg(long, short, value_name = "DIR", default_value = "./ottla-dev")]
     data_dir: PathBuf,
     /// Port of the first broker, the others follow; controllers add 100, metrics add 200, registries add 300
-    /// (8081 for 9092); 0 picks free ports [default: 9092, or the port that the data directory was created with]
+    /// and HTTP APIs 400 (8081 and 8082 for 9092); 0 picks free ports [default: 9092, or the port that the data directory was created with]
     #[arg(long, short, value_name = "PORT")]
     port: Option<u16>,
     /// Set a configuration key on every node; repeatable
@@ -302,9 +302,11 @@ impl Cluster {
             ));
         }
         let registry = self.registry_urls().map_or_default(|urls| format!("  registry   {urls}\n"));
+        let rest = self.nodes.iter().find_map(|node| node.urls.rest.as_deref());
+        let rest = rest.map_or_default(|url| format!("  rest       {url}\n"));
         let console = self.console_url().map_or_default(|url| format!("  console    {url}\n"));
         text.push_str(&format!(
-            "  bootstrap  {bootstrap}\n{console}{registry}  ready in {took_ms} ms\n\nCtrl-C stops all nodes and keeps the data. \
+            "  bootstrap  {bootstrap}\n{console}{registry}{rest}  ready in {took_ms} ms\n\nCtrl-C stops all nodes and keeps the data. \
              Type: stop N, kill N, start N\n\nTry:  ottla topic create orders --brokers {bootstrap}\n\n"
         ));
         text
@@ -317,6 +319,7 @@ impl Cluster {
             kafka: String,
             metrics: String,
             registry: Option<String>,
+            rest: Option<String>,
             pid: u32,
             data_dir: String,
         }
@@ -332,6 +335,7 @@ impl Cluster {
             kafka: node.address(),
             metrics: node.metrics_url(),
             registry: process.urls.registry.clone(),
+            rest: process.urls.rest.clone(),
             pid: process.pid(),
             data_dir: node.dir.to_string_lossy().into_owned(),
         };

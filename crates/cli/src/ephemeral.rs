@@ -25,6 +25,7 @@ const SETTINGS: &[(&str, &str)] = &[
     (keys::OTTLA_METRICS_LISTENER.name(), "127.0.0.1:0"),
     (keys::OTTLA_CONSOLE_LISTENER.name(), "127.0.0.1:0"),
     (keys::OTTLA_REGISTRY_LISTENER.name(), "127.0.0.1:0"),
+    (keys::OTTLA_REST_LISTENER.name(), "127.0.0.1:0"),
     (keys::LOG_FLUSH_INTERVAL_MESSAGES.name(), "9223372036854775807"),
     (keys::GROUP_INITIAL_REBALANCE_DELAY_MS.name(), "0"),
     (keys::GROUP_STREAMS_INITIAL_REBALANCE_DELAY_MS.name(), "0"),

@@ -18,6 +18,7 @@ use std::sync::Arc;
 use config::ClientAuth;
 use network::stream::Stream;
 use network::tls::ServerTls;
+use node::http::Credentials;
 use parking_lot::Mutex;
 use security::{Mechanism, Principal};
 use tokio::net::TcpStream;
@@ -25,6 +26,7 @@ use tokio::net::TcpStream;
 use super::auth_log::{AuthenticationLog, Client};
 use super::encrypted;
 use super::serving::ListenerSecurity;
+pub use verifier::user_and_password;
 use verifier::{Scheme, Verifier};
 
 /// The authentication state of one HTTP listener.
@@ -147,17 +149,17 @@ impl HttpAuthenticator {
         self.schemes().any(|enabled| enabled == scheme).then_some(HttpSession { peer, identity })
     }
 
-    /// Returns the principal of a request with this `Authorization` header. A failure is logged, and delayed if the
-    /// credentials are wrong.
-    pub async fn authenticate(
+    /// Returns the principal of a request with this `Authorization` header, and the credentials if they have proved it.
+    /// A failure is logged, and delayed if the credentials are wrong.
+    pub async fn authenticate<'a>(
         &self,
         session: &HttpSession,
-        authorization: Option<&[u8]>,
+        authorization: Option<&'a [u8]>,
         user_agent: &str,
-    ) -> Result<Arc<Principal>, Denial> {
+    ) -> Result<(Arc<Principal>, Option<Credentials<'a>>), Denial> {
         let client = || Client::with_software(session.peer, user_agent);
         let (verifier, previous) = match (&session.identity, &self.verifier) {
-            (Identity::Fixed(principal), _) => return Ok(Arc::clone(principal)),
+            (Identity::Fixed(principal), _) => return Ok((Arc::clone(principal), None)),
             (Identity::PerRequest(previous), Some(verifier)) => (verifier, previous),
             (Identity::Unencrypted, _) | (Identity::PerRequest(_), None) => {
                 self.auth_log.plain_http(&client());
@@ -175,9 +177,9 @@ impl HttpAuthenticator {
             None => Box::pin(verifier.verify(scheme, credentials)).await,
         };
         match verified {
-            Ok((principal, mechanism)) => {
-                self.note_login(session.peer, &mut previous.lock(), &principal, mechanism);
-                Ok(principal)
+            Ok((principal, credentials)) => {
+                self.note_login(session.peer, &mut previous.lock(), &principal, credentials.mechanism);
+                Ok((principal, Some(credentials)))
             }
             Err((mechanism, refused)) => {
                 self.auth_log.refused(

@@ -21,7 +21,7 @@ mod serving;
 mod tokens;
 
 pub use auth_log::AuthenticationLog;
-pub use http::{Denial, HttpAuthenticator, HttpSession};
+pub use http::{Denial, HttpAuthenticator, HttpSession, user_and_password};
 pub use serving::{AUTHENTICATION_TIMEOUT, Authenticator, ListenerSecurity, serve, serve_unauthenticated};
 
 use std::net::{IpAddr, SocketAddr};

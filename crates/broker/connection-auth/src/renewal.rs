@@ -65,7 +65,8 @@ impl Authenticator {
         for tls in self.live.peers.tls() {
             renew(tls, &config, TlsConfig::of_client, failures);
         }
-        if let Some(Some(tls)) = self.live.console_tls.get() {
+        let client_tls = self.live.client_tls.lock().clone();
+        for tls in &client_tls {
             renew(tls, &config, anonymous_tls, failures);
         }
     }

@@ -64,7 +64,7 @@ impl EndpointListeners {
         for settings in HttpEndpoint::ALL.into_iter().filter(|it| config.has_role(BROKER) && !it.is_on_demand)
         {
             let address = settings.address(config).filter(|_| settings.security_listener(config).is_some());
-            let socket = listen(config, settings.address_key, settings.name, address).await?;
+            let socket = listen(config, settings.address_key, settings.title, address).await?;
             opened.0.extend(socket.map(|socket| (settings.name, socket)));
         }
         Ok(opened)
@@ -107,7 +107,7 @@ impl EndpointListeners {
             let (node, kafka, connections) = (Arc::clone(node), kafka.to_vec(), connections.clone());
             let shutdown = node.shutdown.clone();
             let serve = async move {
-                let wanted = HttpAddress { key: settings.address_key, served: settings.name, host, port };
+                let wanted = HttpAddress { key: settings.address_key, served: settings.title, host, port };
                 let (socket, address) = match bound {
                     Some(socket) => socket.bound(&node.failures).await,
                     None => bind_on_demand(&node, &*endpoint, &wanted).await,

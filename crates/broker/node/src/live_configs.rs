@@ -1,6 +1,6 @@
 //! Broker and topic configuration, including dynamic changes.
 
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 use std::time::Duration;
 
 use arc_swap::ArcSwap;
@@ -35,8 +35,8 @@ pub struct LiveConfigs {
     pub listeners_changed: Notify,
     /// TLS state of each listener that uses TLS.
     pub listener_tls: Mutex<Vec<Arc<ServerTls>>>,
-    /// TLS state of the console's connections to brokers, once the console is in use.
-    pub console_tls: OnceLock<Option<Arc<ClientTls>>>,
+    /// TLS state of the connections that the console and the HTTP API make to brokers, once they are in use.
+    pub client_tls: Mutex<Vec<Arc<ClientTls>>>,
     /// Security settings for connections to other nodes.
     pub peers: Peers,
     pub(crate) pools: PeerPools,
@@ -61,7 +61,7 @@ impl LiveConfigs {
             image,
             listeners_changed,
             listener_tls,
-            console_tls: OnceLock::new(),
+            client_tls: Mutex::default(),
             peers,
             pools: PeerPools::default(),
             delegation_tokens,

@@ -26,16 +26,16 @@ impl Endpoint for Registry {
     }
 
     fn respond(self: Arc<Self>, request: Request<'_>) -> BoxFuture<'_, Response> {
-        let Request { method, target, body, principal, address, user_agent, listener } = request;
+        let Request { method, target, body, principal, address, user_agent, listener, .. } = request;
         let caller = Caller { principal, address, client_id: user_agent, listener };
         Box::pin(async move {
             let response = self.call(method, target, body, caller).await;
-            Response { status: response.status, body: response.body }
+            Response::new(response.status, response.body)
         })
     }
 
     fn error(&self, status: u16, message: &str) -> Response {
         let response = schema_store::Response::from(Error::new(status.into(), message));
-        Response { status: response.status, body: response.body }
+        Response::new(response.status, response.body)
     }
 }

@@ -11,7 +11,6 @@ use supervisor::{Task, spawn_restarting};
 
 use crate::api_table::ApiTable;
 use crate::diagnostics::Diagnostics;
-use crate::introduction::Tickets;
 use crate::services::Services;
 
 const TICK: Duration = Duration::from_secs(1);
@@ -20,7 +19,6 @@ pub(crate) struct Broker {
     pub(crate) node: Arc<Node>,
     pub(crate) services: Services,
     pub(crate) apis: Arc<ApiTable>,
-    pub(crate) tickets: Arc<Tickets>,
     /// Set when the first browser connects.
     pub(crate) console: Arc<OnceLock<Arc<Console>>>,
 }
@@ -37,7 +35,7 @@ impl Broker {
         let console = Arc::default();
         let apis = apis.chain([Diagnostics::api(&node, &services, &console)]);
         let apis = Arc::new(ApiTable::new(apis.collect(), &services.monitoring.telemetry));
-        Arc::new(Self { tickets: Tickets::new(&node), node, services, apis, console })
+        Arc::new(Self { node, services, apis, console })
     }
 
     /// Starts the background tasks of the node's roles.

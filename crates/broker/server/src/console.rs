@@ -23,13 +23,13 @@ use network::peer::PeerSecurity;
 use network::tls::{ClientTls, ServerTls};
 use node::clock;
 use node::live_configs::LiveConfigs;
-use node::peers::anonymous_tls;
 use security::Mechanism;
 use storage::fs::serving::run_blocking;
 use supervisor::Task;
 
 use crate::broker::Broker;
-use access::BrokerAccess;
+use crate::own_client;
+pub(crate) use access::BrokerAccess;
 use host::BrokerHost;
 
 const REMOTE_REFUSAL: &str = "Ottla's console accepts only connections from inside its container.\n\n\
@@ -87,7 +87,8 @@ impl ConsoleListener {
     /// Starts serving requests.
     pub(crate) fn serve(self, broker: &Broker, bound_listeners: Vec<BoundListener>) {
         let live = Arc::clone(&broker.node.live);
-        let access: Arc<dyn AccessControl> = Arc::new(BrokerAccess::new(&broker.node, &broker.tickets));
+        let access: Arc<dyn AccessControl> =
+            Arc::new(BrokerAccess::new(&broker.node, &broker.services.tickets));
         let Self { socket, refuses_remote, .. } = self;
         let tls_listener = tls_listener(&live.config);
         let (node, console) = (Arc::clone(&broker.node), Arc::clone(&broker.console));
@@ -98,7 +99,7 @@ impl ConsoleListener {
             }
             let console = console.get_or_init(|| {
                 let options = options(&live.listeners_config(), &bound_listeners, port, Arc::clone(&access));
-                live.console_tls.get_or_init(|| options.security.tls.clone());
+                live.client_tls.lock().extend(options.security.tls.clone());
                 Console::new(options, Arc::new(BrokerHost::new(&node)))
             });
             let router = Arc::clone(console).router().layer(Extension(PeerAddress(peer)));
@@ -172,13 +173,7 @@ fn options(
         sign_on.as_ref().and_then(|(sign_on, _)| sign_on.origin.split("://").nth(1)?.split(':').next());
     names.extend(sign_on_host.map(str::to_owned));
     Options {
-        // With TLS, use the advertised name, which the certificate is issued for.
-        bootstrap: match bound_listener {
-            Some(bound_listener) if !has_tls => {
-                (reachable(bound_listener.address.ip()).to_string(), bound_listener.address.port())
-            }
-            _ => advertised.clone(),
-        },
+        bootstrap: bound_listener.map_or_default(|bound| own_client::bootstrap(bound, has_tls)),
         bootstrap_advertised: advertised,
         is_read_only: config.get_bool(keys::OTTLA_CONSOLE_READ_ONLY),
         audit_topic: (config.get_str(keys::OTTLA_AUDIT) == "topic")
@@ -200,29 +195,23 @@ fn options(
     }
 }
 
-/// Returns the console's connection settings and the SASL mechanisms for its users. The console never
-/// presents this node's certificate, which would give it this node's permissions.
+/// Returns the console's connection settings and the SASL mechanisms for its users.
 fn entrance(config: &Config, listener: &Listener) -> (PeerSecurity, Vec<Mechanism>) {
     let refused = |refusal: String| {
         (PeerSecurity { refusal: Some(refusal.into()), ..PeerSecurity::default() }, Vec::new())
     };
     let name = &*listener.name;
-    let mut security = PeerSecurity::default();
-    if listener.protocol.has_tls() {
-        let settings = match anonymous_tls(config, name) {
-            Ok(settings) if settings.client_auth == ClientAuth::Required => {
-                return refused(format!(
-                    "listener {name} requires client certificates; the console needs a SASL listener"
-                ));
-            }
-            Ok(settings) => settings,
-            Err(problem) => return refused(problem.to_string()),
-        };
-        match ClientTls::new(settings) {
-            Ok(tls) => security.tls = Some(Arc::new(tls)),
-            Err(error) => return refused(error.to_string()),
-        }
+    let needs_certificate =
+        || TlsConfig::of_client(config, name).is_ok_and(|tls| tls.client_auth == ClientAuth::Required);
+    if listener.protocol.has_tls() && needs_certificate() {
+        return refused(format!(
+            "listener {name} requires client certificates; the console needs a SASL listener"
+        ));
     }
+    let security = match own_client::tls(config, listener) {
+        Ok(tls) => PeerSecurity { tls, ..PeerSecurity::default() },
+        Err(reason) => return refused(reason),
+    };
     if !listener.protocol.has_sasl() {
         return (security, Vec::new());
     }
@@ -254,11 +243,6 @@ fn sign_on(config: &Config) -> Result<Option<SignOnOptions>, String> {
         .then(|| ClientTls::new(sign_on.tls.clone()).map(Arc::new))
         .transpose();
     Ok(Some((sign_on, tls.map_err(|error| error.to_string())?)))
-}
-
-/// Returns an address for connecting to a socket that is bound to `address`.
-fn reachable(address: IpAddr) -> IpAddr {
-    if address.is_unspecified() { Ipv4Addr::LOCALHOST.into() } else { address }
 }
 
 #[cfg(test)]

@@ -339,7 +339,7 @@ impl Service for ClientService {
         if let Some(traffic) = &self.traffic {
             traffic.received(FRAME_SIZE_LEN + frame.len());
         }
-        if let Some(reply) = self.introduction.intercept(&self.broker.tickets, &frame) {
+        if let Some(reply) = self.introduction.intercept(&self.broker.services.tickets, &frame) {
             return reply;
         }
         if let Some(address) = self.introduction.address().filter(|address| *address != self.peer) {

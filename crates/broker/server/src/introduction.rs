@@ -1,5 +1,5 @@
-//! Gives a connection of the console the address of its browser, so that ACLs, the audit log and requests that
-//! are forwarded to the controller all use that address.
+//! Gives a connection of the console or the HTTP API the address of its caller, so that ACLs, the audit log and requests
+//! that are forwarded to the controller all use that address.
 //!
 //! ```text
 //! console of broker A ──ApiVersions(ticket)──▶ broker B ──ApiVersions(redeem the ticket)──▶ broker A

@@ -11,6 +11,8 @@ mod dispatch;
 mod forwarding;
 mod handlers;
 mod introduction;
+mod own_client;
+mod rest_api;
 mod services;
 pub mod start;
 

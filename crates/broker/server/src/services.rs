@@ -19,6 +19,9 @@ use tables::Tables;
 use tiering::Tiering;
 use transactions::Transactions;
 
+use crate::introduction::Tickets;
+use crate::rest_api::RestApi;
+
 pub(crate) struct Services {
     /// In the order in which they are called.
     pub(crate) all: Arc<[Arc<dyn Service>]>,
@@ -30,6 +33,10 @@ pub(crate) struct Services {
     pub(crate) groups: Arc<Groups>,
     /// The Diagnostics API uses this one directly, for the jobs of share groups.
     pub(crate) share: Arc<Share>,
+    /// Startup gives this one the addresses of the listeners.
+    pub(crate) rest: Arc<RestApi>,
+    /// The HTTP API and the console issue them, and the Kafka listeners accept them.
+    pub(crate) tickets: Arc<Tickets>,
 }
 
 impl Services {
@@ -45,6 +52,8 @@ impl Services {
         let balancing = Balancing::new(node, &membership);
         let mirroring = Mirroring::new(node, &groups, &share);
         let tables = Tables::new(node, &registry);
+        let tickets = Tickets::new(node);
+        let rest = RestApi::new(node, &tickets);
         let mut all: Vec<Arc<dyn Service>> = vec![
             membership.clone(),
             Records::new(node, &transactions, Validator::new(node, &registry), mirroring.forwarder()),
@@ -58,9 +67,10 @@ impl Services {
             registry,
             mirroring,
             tables,
+            rest.clone(),
             monitoring.clone(),
         ];
         all.extend(Tiering::open(node)?.map(|tiering| tiering as _));
-        Ok(Self { all: all.into(), membership, monitoring, groups, share })
+        Ok(Self { all: all.into(), membership, monitoring, groups, share, rest, tickets })
     }
 }

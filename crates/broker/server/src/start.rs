@@ -163,6 +163,7 @@ async fn serve(config: Config, control: &Handle, mode: Mode<'_>) -> Result<(), S
     ready.endpoints = endpoints.urls(&broker.node.live.listeners_config(), &bound_listeners);
     let acceptors = listening::Acceptors::default();
     security.extend(accept_brokers(&broker, &authenticator, brokers, &acceptors, &connections)?);
+    broker.services.rest.attach(&bound_listeners);
     endpoints.serve(&broker.node, &broker.services.all, &security, &bound_listeners, &connections);
     // The console presents a listener's certificate, and those are loaded by now.
     if let Some(console) = console {

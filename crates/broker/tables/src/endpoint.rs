@@ -134,7 +134,7 @@ impl Catalog {
         match read.await {
             Ok(metadata) => {
                 let head = format!(r#"{{"metadata-location":{},"config":{{}},"metadata":"#, json!(url));
-                Response { status: 200, body: [head.as_bytes(), &metadata, b"}"].concat().into() }
+                Response::new(200, [head.as_bytes(), &metadata, b"}"].concat().into())
             }
             Err(reason) => error(503, "ServiceUnavailableException", &reason),
         }
@@ -154,9 +154,7 @@ impl Endpoint for Catalog {
             let path: Vec<&str> = path.split('/').filter(|part| !part.is_empty()).take(8).collect();
             match &path[..] {
                 // Java's client reports its scans, whatever the catalog offers.
-                ["v1", .., "metrics"] if method == "POST" => {
-                    Response { status: 204, body: bytes::Bytes::new() }
-                }
+                ["v1", .., "metrics"] if method == "POST" => Response::new(204, bytes::Bytes::new()),
                 _ if method != "GET" => error(
                     406,
                     "UnsupportedOperationException",
@@ -194,7 +192,7 @@ impl Endpoint for Catalog {
 }
 
 fn ok(body: &Json) -> Response {
-    Response { status: 200, body: body.to_string().into() }
+    Response::new(200, body.to_string().into())
 }
 
 fn error(status: u16, kind: &str, message: &str) -> Response {

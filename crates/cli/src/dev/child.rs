@@ -31,6 +31,7 @@ pub(super) struct NodeProcess {
 #[derive(Debug, Default)]
 pub(super) struct Urls {
     pub(super) registry: Option<String>,
+    pub(super) rest: Option<String>,
     pub(super) console: Option<String>,
 }
 
@@ -114,6 +115,6 @@ fn read_lines(
 fn ready_event(index: usize, line: &str) -> Option<Event> {
     let ready: serde_json::Value = serde_json::from_str(line).ok()?;
     let url = |name: &str| ready.get(name).and_then(serde_json::Value::as_str).map(str::to_owned);
-    let urls = Urls { registry: url("registry"), console: url("console") };
+    let urls = Urls { registry: url("registry"), rest: url("rest"), console: url("console") };
     ready.get("kafka")?.is_string().then_some(Event::Ready(index, urls))
 }

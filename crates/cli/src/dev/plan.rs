@@ -20,6 +20,8 @@ const CONTROLLER_PORT_OFFSET: u16 = 100;
 const METRICS_PORT_OFFSET: u16 = 200;
 const REGISTRY_PORT_OFFSET: u16 = 300;
 const REGISTRY_PORT_DEFAULT: u16 = 8081;
+const REST_PORT_OFFSET: u16 = 400;
+const REST_PORT_DEFAULT: u16 = 8082;
 /// Below the ports that the system assigns. Another socket could get one of those while its node is not running.
 const FREE_PORTS: std::ops::Range<u16> = 10_000..20_000;
 const FREE_PORT_ATTEMPTS: usize = 100;
@@ -36,6 +38,8 @@ pub(super) struct Plan {
 pub(super) struct Node {
     pub(super) id: u16,
     ports: Ports,
+    /// The port of the HTTP API in this run.
+    rest_port: u16,
     pub(super) dir: PathBuf,
 }
 
@@ -70,7 +74,7 @@ impl Plan {
         let ports = load_or_choose_ports(count, port, dir)?;
         let nodes = (1u16..).zip(ports).map(|(id, ports)| {
             let dir = dir.join(format!("node-{id}"));
-            Node { id, ports, dir }
+            Node { id, ports, rest_port: 0, dir }
         });
         let mut plan = Self { dir: dir.to_owned(), nodes: nodes.collect(), overrides: overrides.to_vec() };
         plan.check_ports()?;
@@ -78,8 +82,8 @@ impl Plan {
             let url = create_table_storage(&dir.join("tables"))?;
             plan.overrides.push(format!("{}={url}", keys::OTTLA_TABLE_STORAGE));
         }
-        plan.place_registries()
-            .map_err(|error| format!("failed to find a port for the schema registry: {error}"))?;
+        plan.place_http_listeners()
+            .map_err(|error| format!("failed to find a port for an HTTP listener: {error}"))?;
         plan.format_directories()?;
         Ok(plan)
     }
@@ -107,6 +111,7 @@ impl Plan {
             format!("advertised.listeners=PLAINTEXT://localhost:{kafka}"),
             format!("ottla.metrics.listener=localhost:{metrics}"),
             format!("ottla.registry.listener=localhost:{registry}"),
+            format!("ottla.rest.listener=localhost:{}", node.rest_port),
             "ottla.console.listener=127.0.0.1:0".to_owned(),
         ];
         if self.nodes.len() == 1 {
@@ -162,28 +167,38 @@ impl Plan {
         Ok(())
     }
 
-    /// Moves each registry whose port is in use to a free one, for this run only. Flink and other registries use 8081
-    /// too, and that must not keep the cluster from starting.
-    fn place_registries(&mut self) -> std::io::Result<()> {
-        if self.is_overridden(keys::OTTLA_REGISTRY_LISTENER) {
-            return Ok(());
-        }
+    /// Moves each registry and HTTP API whose port is in use to a free one, for this run only. Flink, other registries and
+    /// proxies use 8081 and 8082 too, and that must not keep the cluster from starting.
+    fn place_http_listeners(&mut self) -> std::io::Result<()> {
+        let has_own_registry = self.is_overridden(keys::OTTLA_REGISTRY_LISTENER);
+        let has_own_rest = self.is_overridden(keys::OTTLA_REST_LISTENER);
+        let has_override_with =
+            |port: u16| self.overrides.iter().any(|pair| pair.ends_with(&format!(":{port}")));
+        let rest_ports = self.nodes.iter().map(|node| rest_port(node.ports.kafka));
+        let rest_ports: Vec<u16> =
+            rest_ports.map(|port| if has_override_with(port) { 0 } else { port }).collect();
         // Keep the ports bound until the last is chosen, so that no free port is one that a node needs.
         let bind = |port| TcpListener::bind((Ipv4Addr::LOCALHOST, port));
         let others =
             self.nodes.iter().flat_map(|node| [node.ports.kafka, node.ports.controller, node.ports.metrics]);
         let mut held: Vec<TcpListener> = others.flat_map(bind).collect();
-        for Node { id, ports, .. } in &mut self.nodes {
-            let wanted = if ports.registry == 0 { registry_port(ports.kafka) } else { ports.registry };
+        let mut place = |id: u16, served: &str, wanted: u16| -> std::io::Result<u16> {
             let listener = bind(wanted).or_else(|_| bind(0))?;
-            ports.registry = listener.local_addr()?.port();
-            if ports.registry != wanted {
+            let port = listener.local_addr()?.port();
+            if wanted != 0 && port != wanted {
                 complain(&format!(
-                    "warning: port {wanted} is in use; node {id} serves the schema registry on port {}",
-                    ports.registry
+                    "warning: port {wanted} is in use; node {id} serves the {served} on port {port}"
                 ));
             }
             held.push(listener);
+            Ok(port)
+        };
+        for Node { id, ports, .. } in self.nodes.iter_mut().filter(|_| !has_own_registry) {
+            let wanted = if ports.registry == 0 { registry_port(ports.kafka) } else { ports.registry };
+            ports.registry = place(*id, "schema registry", wanted)?;
+        }
+        for (node, wanted) in self.nodes.iter_mut().zip(rest_ports).filter(|_| !has_own_rest) {
+            node.rest_port = place(node.id, "HTTP API", wanted)?;
         }
         Ok(())
     }
@@ -265,9 +280,13 @@ fn check_saved_ports(ports: &[Ports], count: u16, port: Option<u16>, dir: &Path)
     }
 }
 
-/// Only the default broker gets the registry's usual port. The next two belong to REST proxies and Kafka Connect.
+/// Only the default broker gets the registry's usual port. The next two belong to the HTTP API and Kafka Connect.
 fn registry_port(kafka: u16) -> u16 {
     if kafka == PORT_DEFAULT { REGISTRY_PORT_DEFAULT } else { kafka.saturating_add(REGISTRY_PORT_OFFSET) }
+}
+
+fn rest_port(kafka: u16) -> u16 {
+    if kafka == PORT_DEFAULT { REST_PORT_DEFAULT } else { kafka.saturating_add(REST_PORT_OFFSET) }
 }
 
 fn choose_ports(count: u16, first: u16) -> std::io::Result<Vec<Ports>> {
@@ -330,16 +349,17 @@ mod tests {
         let port = taken.local_addr().unwrap().port();
         // An older file has no registry port.
         let older = format!(r#"{{"kafka":{},"controller":0,"metrics":0}}"#, port - REGISTRY_PORT_OFFSET);
-        let node = Node { id: 1, ports: serde_json::from_str(&older).unwrap(), dir: "/d".into() };
+        let node =
+            Node { id: 1, ports: serde_json::from_str(&older).unwrap(), rest_port: 0, dir: "/d".into() };
         let mut plan = Plan { dir: "/d".into(), nodes: vec![node], overrides: Vec::new() };
-        plan.place_registries().unwrap();
+        plan.place_http_listeners().unwrap();
         assert!(![0, port].contains(&plan.nodes[0].ports.registry));
     }
 
     #[test]
     fn nodes_list_all_voters_and_user_overrides_win() {
         let ports = choose_ports(3, 9092).unwrap();
-        let nodes = (1u16..).zip(ports).map(|(id, ports)| Node { id, ports, dir: "/d".into() });
+        let nodes = (1u16..).zip(ports).map(|(id, ports)| Node { id, ports, rest_port: 0, dir: "/d".into() });
         let plan = Plan { dir: "/d".into(), nodes: nodes.collect(), overrides: vec!["a=b".to_owned()] };
         assert_eq!(plan.bootstrap(), "localhost:9092,localhost:9093,localhost:9094");
         let arguments = plan.arguments(&plan.nodes[1]);

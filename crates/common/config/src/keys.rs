@@ -61,6 +61,7 @@ mod quorum;
 mod quotas;
 mod registry;
 mod replication;
+mod rest;
 mod security;
 mod server;
 mod share;
@@ -79,6 +80,7 @@ pub use quorum::*;
 pub use quotas::*;
 pub use registry::*;
 pub use replication::*;
+pub use rest::*;
 pub use security::*;
 pub use server::*;
 pub use share::*;
@@ -102,6 +104,7 @@ static BROKER_TABLES: &[(&str, &[ConfigKey])] = &[
     ("Quotas and throttles", quotas::QUOTAS),
     ("Metrics and console", metrics::METRICS),
     ("Schema registry", registry::REGISTRY),
+    ("HTTP API", rest::REST),
     ("Tiered storage", tiered::TIERED),
     ("Iceberg tables", tables::TABLES),
     ("Internal", internal::INTERNAL),

@@ -30,8 +30,8 @@ pub(super) enum Proof {
     Plain,
     /// The user still has this stored key.
     Scram(ScramMechanism, Bytes),
-    /// It is before this time, in Unix seconds.
-    Token(i64),
+    /// It is before `recheck_s`. Both times are in Unix seconds.
+    Token { recheck_s: i64, expires_s: i64 },
 }
 
 pub(super) struct LoginCache {

@@ -6,8 +6,10 @@ use std::time::Duration;
 use aws_lc_rs::constant_time::verify_slices_are_equal;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use model::Millis;
 use network::file_work;
 use node::clock;
+use node::http::Credentials;
 use security::sasl::{Credentials as _, Exchange};
 use security::scram::{Credential, ScramMechanism};
 use security::{Mechanism, Principal, Refusal, Refused};
@@ -28,6 +30,8 @@ pub(super) enum Scheme {
     Bearer,
 }
 
+/// Valid credentials with their owner.
+type Verified<'a> = (Arc<Principal>, Credentials<'a>);
 /// The mechanism that refused the credentials, and why.
 type Failure = (Mechanism, Refused);
 
@@ -79,7 +83,7 @@ impl Verifier {
     }
 
     /// Returns the owner of credentials that were verified earlier and are still valid.
-    pub(super) fn cached(&self, scheme: Scheme, credentials: &str) -> Option<(Arc<Principal>, Mechanism)> {
+    pub(super) fn cached<'a>(&self, scheme: Scheme, credentials: &'a str) -> Option<Verified<'a>> {
         let login = self.cache.get(&self.cache.fingerprint(scheme as u8, credentials))?;
         let is_valid = match &login.proof {
             Proof::Plain => true,
@@ -88,23 +92,25 @@ impl Verifier {
                 let current = image.scram_credential(&login.principal.name, mechanism.id());
                 current.is_some_and(|current| current.stored_key == *stored_key)
             }
-            Proof::Token(ends_s) => now_s() < *ends_s && !self.state.is_local_user(&login.principal.name),
+            Proof::Token { recheck_s, .. } => {
+                now_s() < *recheck_s && !self.state.is_local_user(&login.principal.name)
+            }
         };
-        is_valid.then(|| owner(login))
+        is_valid.then(|| verified(login, credentials))
     }
 
     /// Verifies credentials, and caches them if they are valid.
-    pub(super) async fn verify(
+    pub(super) async fn verify<'a>(
         &self,
         scheme: Scheme,
-        credentials: &str,
-    ) -> Result<(Arc<Principal>, Mechanism), Failure> {
+        credentials: &'a str,
+    ) -> Result<Verified<'a>, Failure> {
         let login = match scheme {
             Scheme::Basic => self.verify_password(credentials).await?,
             Scheme::Bearer => self.verify_token(credentials).await?,
         };
         self.cache.insert(self.cache.fingerprint(scheme as u8, credentials), login.clone());
-        Ok(owner(login))
+        Ok(verified(login, credentials))
     }
 
     /// Returns details of refused credentials for the log, or an empty string.
@@ -121,15 +127,15 @@ impl Verifier {
             tokens.await_keys_for(token, token.len()).await.map_err(|refused| failure(refused.why))?;
         }
         let owner = self.state.token(token).map_err(|fault| failure(Refusal::Token(fault)))?;
-        let proof = Proof::Token(owner.ends_s.min(now_s() + TOKEN_CACHED_S));
+        let proof =
+            Proof::Token { recheck_s: owner.ends_s.min(now_s() + TOKEN_CACHED_S), expires_s: owner.ends_s };
         Ok(Login { principal: Arc::new(owner.principal()), proof })
     }
 
     /// Tries every mechanism that has passwords, so that the time to fail does not reveal whether the user exists.
     async fn verify_password(&self, encoded: &str) -> Result<Login, Failure> {
         let first = self.password_mechanisms().next().unwrap_or(Mechanism::Plain);
-        let text = STANDARD.decode(encoded).ok().and_then(|bytes| String::from_utf8(bytes).ok());
-        let Some((user, password)) = text.as_deref().and_then(|text| text.split_once(':')) else {
+        let Some((user, password)) = &user_and_password(encoded) else {
             return Err((first, Refused { user: None, why: Refusal::Malformed }));
         };
         let mut failure = (first, Refusal::UnknownUser);
@@ -148,7 +154,7 @@ impl Verifier {
                 Err(_) => {}
             }
         }
-        Err((failure.0, Refused { user: Some(user.to_owned()), why: failure.1 }))
+        Err((failure.0, Refused { user: Some(user.clone()), why: failure.1 }))
     }
 
     fn verify_plain(&self, user: &str, password: &str) -> Result<Proof, Refusal> {
@@ -185,13 +191,22 @@ fn is_password_of(mechanism: ScramMechanism, credential: &Credential, password: 
     keys.is_some_and(|keys| verify_slices_are_equal(&keys.stored_key, &credential.keys.stored_key).is_ok())
 }
 
-fn owner(login: Login) -> (Arc<Principal>, Mechanism) {
-    let mechanism = match login.proof {
-        Proof::Plain => Mechanism::Plain,
-        Proof::Scram(mechanism, _) => Mechanism::Scram(mechanism),
-        Proof::Token(_) => Mechanism::OAuthBearer,
+/// Decodes the credentials of HTTP Basic.
+#[must_use]
+pub fn user_and_password(encoded: &str) -> Option<(String, String)> {
+    let text = String::from_utf8(STANDARD.decode(encoded).ok()?).ok()?;
+    text.split_once(':').map(|(user, password)| (user.to_owned(), password.to_owned()))
+}
+
+fn verified(login: Login, text: &str) -> Verified<'_> {
+    let (mechanism, expires) = match login.proof {
+        Proof::Plain => (Mechanism::Plain, None),
+        Proof::Scram(mechanism, _) => (Mechanism::Scram(mechanism), None),
+        Proof::Token { expires_s, .. } => {
+            (Mechanism::OAuthBearer, Some(Millis(expires_s.saturating_mul(1000))))
+        }
     };
-    (login.principal, mechanism)
+    (login.principal, Credentials { mechanism, text, expires })
 }
 
 fn now_s() -> i64 {

@@ -12,9 +12,12 @@ use hyper::body::{Body, Frame, SizeHint};
 use model::clamp;
 use network::limits::{Activity, ConnectionEntry};
 use network::memory::{Account, Kind, Reservation};
+use tokio::time::{Instant, timeout_at};
 
 /// Timeout for a whole request body, including any wait for memory.
 const READ_TIMEOUT: Duration = Duration::from_secs(60);
+/// Timeout for the next bytes of a request body.
+const STALL_TIMEOUT: Duration = Duration::from_secs(15);
 /// A response is handed to hyper, which copies it, in pieces of this size. One piece does not count against the budget.
 const PIECE_BYTES: usize = 16 << 10;
 
@@ -48,23 +51,28 @@ pub(super) async fn read(
     if final_bytes > bytes_max {
         return Err(BodyError::TooLarge);
     }
-    let read = async {
-        let (mut bytes, mut memory) = (Vec::new(), account.reservation(Kind::Requests));
-        while let Some(data) = poll_fn(|context| poll_data(&mut body, context)).await.transpose()? {
-            let len = bytes.len() + data.len();
-            if len > final_bytes {
-                return Err(BodyError::TooLarge);
-            }
-            if len > bytes.capacity() {
-                let capacity = len.max(2 * bytes.capacity()).min(final_bytes);
-                memory.grow(capacity, final_bytes).await;
-                bytes.reserve_exact(capacity - bytes.len());
-            }
-            bytes.extend_from_slice(&data);
+    let deadline = Instant::now() + READ_TIMEOUT;
+    let mut bytes = Vec::new();
+    let mut memory = account.reservation(Kind::Requests);
+    loop {
+        let next = poll_fn(|context| poll_data(&mut body, context));
+        let next = timeout_at(deadline.min(Instant::now() + STALL_TIMEOUT), next).await;
+        let Some(data) = next.map_err(|_| BodyError::TimedOut)?.transpose()? else {
+            return Ok(Bytes::from_owner(ReservedBytes { bytes, _memory: memory }));
+        };
+        let len = bytes.len() + data.len();
+        if len > final_bytes {
+            return Err(BodyError::TooLarge);
         }
-        Ok(Bytes::from_owner(ReservedBytes { bytes, _memory: memory }))
-    };
-    tokio::time::timeout(READ_TIMEOUT, read).await.unwrap_or(Err(BodyError::TimedOut))
+        if len > bytes.capacity() {
+            let capacity = len.max(2 * bytes.capacity()).min(final_bytes);
+            timeout_at(deadline, memory.grow(capacity, final_bytes))
+                .await
+                .map_err(|_| BodyError::TimedOut)?;
+            bytes.reserve_exact(capacity - bytes.len());
+        }
+        bytes.extend_from_slice(&data);
+    }
 }
 
 /// Polls for the next bytes. Trailers count as none.
@@ -148,7 +156,9 @@ mod tests {
     async fn a_body_that_is_too_large_or_stalls_is_refused_and_releases_its_memory() {
         let account = account();
         assert_eq!(read(endless(5), 400, &account).await.err(), Some(BodyError::TooLarge));
+        let started = Instant::now();
         assert_eq!(read(endless(4), 400, &account).await.err(), Some(BodyError::TimedOut));
+        assert_eq!(started.elapsed().as_secs(), STALL_TIMEOUT.as_secs());
         assert_eq!(read("x".repeat(401), 400, &account).await.err(), Some(BodyError::TooLarge));
         assert_eq!(account.budget().used_bytes(Kind::Requests), 0);
     }

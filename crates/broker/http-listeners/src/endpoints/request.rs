@@ -20,7 +20,7 @@ use network::browser_guard::is_cross_site;
 use network::limits::{Activity, ConnectionEntry};
 use network::memory::Kind;
 use network::unauthenticated::UnauthenticatedGuard;
-use node::http::{Request, Response};
+use node::http::{ANY_BUT_FORMS, Credentials, Request, Response};
 use parking_lot::Mutex;
 use security::Principal;
 
@@ -98,11 +98,20 @@ impl Connection {
         let (head, body) = request.into_parts();
         let has_body = !body.is_end_stream();
         let mut headers = HeaderMap::with_capacity(4);
-        let Response { status, body } = match self.call(&head, body, &mut headers).await {
-            Ok(response) => response,
-            Err(refusal) => self.refuse(&refusal, has_body, &mut headers),
-        };
-        let media_type = media::negotiate(self.shared.endpoint.spec().response_types, &head.headers);
+        let offered = self.shared.endpoint.spec().response_types;
+        let accept = media::negotiate(offered, &head.headers);
+        let Response { status, body, media_type, headers: further } =
+            match self.call(&head, body, accept, &mut headers).await {
+                Ok(response) => response,
+                Err(refusal) => self.refuse(&refusal, has_body, &mut headers),
+            };
+        for (name, value) in further {
+            if let Ok(value) = HeaderValue::try_from(value) {
+                headers.insert(HeaderName::from_static(name), value);
+            }
+        }
+        let media_type =
+            media_type.or(accept).or(offered.first().copied()).unwrap_or("application/octet-stream");
         headers.insert(header::CONTENT_TYPE, HeaderValue::from_static(media_type));
         headers.insert(header::X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
         headers.insert(RESOURCE_POLICY, HeaderValue::from_static("same-origin"));
@@ -112,22 +121,32 @@ impl Connection {
         response
     }
 
-    async fn call(&self, head: &Parts, body: Incoming, headers: &mut HeaderMap) -> Result<Response, Refusal> {
+    async fn call(
+        &self,
+        head: &Parts,
+        body: Incoming,
+        accept: Option<&'static str>,
+        headers: &mut HeaderMap,
+    ) -> Result<Response, Refusal> {
         self.check_browser(&head.headers)?;
         let user_agent = self.user_agent(&head.headers);
-        let principal = self.authenticate(&head.headers, &user_agent).await?;
+        let (principal, credentials) = self.authenticate(&head.headers, &user_agent).await?;
         let account = self.entry.account();
+        // Where a body of any type has a meaning, an empty form has one too.
+        let takes_any = || self.shared.endpoint.spec().request_types.contains(&ANY_BUT_FORMS);
+        if !body.is_end_stream() || head.method == Method::POST && takes_any() {
+            self.check_media_type(&head.headers)?;
+        }
         let body = if body.is_end_stream() {
             Bytes::new()
         } else {
-            self.check_media_type(&head.headers)?;
             let bytes_max = self.shared.endpoint.spec().body_bytes_max;
             let read = Box::pin(body::read(body, bytes_max, account)).await;
             read.map_err(|error| refusal_of(error, bytes_max))?
         };
         if head.method == Method::OPTIONS {
             headers.insert(header::ALLOW, HeaderValue::from_static(METHODS));
-            return Ok(Response { status: StatusCode::NO_CONTENT.as_u16(), body: Bytes::new() });
+            return Ok(Response::new(StatusCode::NO_CONTENT.as_u16(), Bytes::new()));
         }
         if account.budget().is_exhausted(Kind::Responses) {
             account.reservation(Kind::Responses).grow(0, 1).await;
@@ -136,7 +155,10 @@ impl Connection {
             method: if head.method == Method::HEAD { "GET" } else { head.method.as_str() },
             target: head.uri.path_and_query().map_or("/", |target| target.as_str()),
             body,
+            content_type: media::content_type(&head.headers).unwrap_or_default(),
+            accept,
             principal,
+            credentials,
             address: self.address,
             user_agent,
             listener: Arc::clone(&self.shared.name),
@@ -173,13 +195,17 @@ impl Connection {
         Ok(())
     }
 
-    async fn authenticate(&self, headers: &HeaderMap, user_agent: &str) -> Result<Arc<Principal>, Refusal> {
+    async fn authenticate<'a>(
+        &self,
+        headers: &'a HeaderMap,
+        user_agent: &str,
+    ) -> Result<(Arc<Principal>, Option<Credentials<'a>>), Refusal> {
         let authorization = headers.get(header::AUTHORIZATION).map(HeaderValue::as_bytes);
         let authenticated =
             self.shared.authenticator.authenticate(&self.session, authorization, user_agent).await;
-        let principal = authenticated.map_err(|denial| self.denied(denial))?;
+        let caller = authenticated.map_err(|denial| self.denied(denial))?;
         drop(self.newcomer.lock().take());
-        Ok(principal)
+        Ok(caller)
     }
 
     fn denied(&self, denial: Denial) -> Refusal {
@@ -216,11 +242,17 @@ impl Connection {
 
     fn check_media_type(&self, headers: &HeaderMap) -> Result<(), Refusal> {
         let accepted = self.shared.endpoint.spec().request_types;
-        if media::is_accepted(accepted, headers) {
+        let encoding = headers.get(header::CONTENT_ENCODING);
+        let message = if encoding.is_some_and(|it| !it.as_bytes().eq_ignore_ascii_case(b"identity")) {
+            let given = shown(headers, &header::CONTENT_ENCODING);
+            format!("Content-Encoding {given:?} is not supported: send the body uncompressed")
+        } else if media::is_accepted(accepted, headers) {
             return Ok(());
-        }
-        let given = shown(headers, &header::CONTENT_TYPE);
-        let message = format!("Content-Type {given:?} is not supported: use one of {}", accepted.join(", "));
+        } else {
+            let given = shown(headers, &header::CONTENT_TYPE);
+            let named: Vec<&str> = accepted.iter().copied().filter(|it| *it != ANY_BUT_FORMS).collect();
+            format!("Content-Type {given:?} is not supported: use one of {}", named.join(", "))
+        };
         Err(Refusal::new(StatusCode::UNSUPPORTED_MEDIA_TYPE, message))
     }
 

@@ -126,7 +126,8 @@ impl Access {
     ) -> Result<Option<Arc<Principal>>, Denial> {
         if let Some(authorization) = headers.get(header::AUTHORIZATION).map(HeaderValue::as_bytes) {
             if let Some(session) = authenticator.session_for(authorization, peer.address, peer.is_encrypted) {
-                return authenticator.authenticate(&session, Some(authorization), "").await.map(Some);
+                let (principal, _) = authenticator.authenticate(&session, Some(authorization), "").await?;
+                return Ok(Some(principal));
             }
             if self.settings.has_credentials() {
                 return Err(Denial::Invalid);

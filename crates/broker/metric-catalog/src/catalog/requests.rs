@@ -126,4 +126,6 @@ metrics! {
     JMX_REQUEST_CHANNEL = Gauge "kafka_network_RequestChannel_Value" ["name"];
     /// Fraction of time that worker threads were idle, for Cruise Control.
     JMX_HANDLER_IDLE = Gauge "kafka_server_KafkaRequestHandlerPool_OneMinuteRate" ["name"];
+    /// Requests to the HTTP API for records and jobs, by HTTP status. The operation is `other` for those that reached no route.
+    REST_REQUESTS = Counter "ottla_rest_requests_total" ["operation", "status"];
 }

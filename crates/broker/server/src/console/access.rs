@@ -15,15 +15,20 @@ use security::{Mechanism, Principal};
 use crate::introduction::Tickets;
 
 #[derive(Clone, Debug)]
-pub(super) struct BrokerAccess {
+pub(crate) struct BrokerAccess {
     node: Arc<Node>,
     tickets: Arc<Tickets>,
     hasher: RandomState,
 }
 
 impl BrokerAccess {
-    pub(super) fn new(node: &Arc<Node>, tickets: &Arc<Tickets>) -> Self {
+    pub(crate) fn new(node: &Arc<Node>, tickets: &Arc<Tickets>) -> Self {
         Self { node: Arc::clone(node), tickets: Arc::clone(tickets), hasher: RandomState::new() }
+    }
+
+    /// Returns whether the brokers authorize or audit requests, and so use their clients' addresses.
+    pub(crate) fn needs_addresses(&self) -> bool {
+        self.node.authorization.is_some() || self.node.live.audit.is_some()
     }
 }
 
@@ -71,7 +76,7 @@ impl AccessControl for BrokerAccess {
     }
 
     fn introducer(&self, principal: &Principal, address: IpAddr) -> Option<Arc<dyn Introducer>> {
-        if self.node.authorization.is_none() && self.node.live.audit.is_none() {
+        if !self.needs_addresses() {
             return None;
         }
         Some(Arc::new(BrowserIntroducer { access: self.clone(), principal: principal.clone(), address }))

@@ -36,6 +36,7 @@ impl<'scope> Running<'scope> {
             ("ottla.metrics.listener", &http.to_string()),
             ("ottla.console.listener", "none"),
             ("ottla.registry.listener", "none"),
+            ("ottla.rest.listener", "none"),
         ]);
         let ((ready, addresses), (started, handles)) = (mpsc::channel(), mpsc::channel());
         let embedding = Embedding { ready, stop: CancellationToken::new(), fs: None };

@@ -23,6 +23,7 @@ const SETTINGS: [Setting; 12] = [
     ("ottla.metrics.listener", ""),
     ("ottla.console.listener", "none"),
     ("ottla.registry.listener", "none"),
+    ("ottla.rest.listener", "none"),
     // The tests' records have a fixed timestamp.
     ("log.retention.ms", "-1"),
     ("group.initial.rebalance.delay.ms", "0"),

@@ -6,7 +6,7 @@ use crate::key::{boolean, int, list, long, password, string};
 config_keys! {
     METRICS for Broker
 
-    /// HTTP address (host:port) for /metrics, /livez and /readyz. Port 0 picks a free port; empty disables
+    /// HTTP address (host:port) for /metrics, /livez and /readyz. Port 0 picks a free port; none disables
     /// the listener. If the default address is in use, the node logs a warning and runs without it. An
     /// address that you set must be free.
     OTTLA_METRICS_LISTENER = "ottla.metrics.listener", string().default("localhost:9644").medium();

@@ -4,12 +4,14 @@ use std::net::IpAddr;
 
 use super::named;
 use crate::error::Problem;
-use crate::{BROKER, CONTROLLER, Config, HttpEndpoint, Listener, keys, listeners};
+use crate::http_endpoint::accepts_relayed_callers;
+use crate::{BROKER, CONTROLLER, Config, HttpEndpoint, Key, Listener, keys, listeners};
 
 pub(super) fn check(config: &Config, problems: &mut Vec<Problem>) {
     check_listeners(config, problems);
     bootstrap_servers_are_addresses(config, problems);
-    metrics_listener_is_an_address(config, problems);
+    problems.extend(address_problem(config, keys::OTTLA_METRICS_LISTENER, "metrics"));
+    problems.extend(address_problem(config, keys::OTTLA_CONSOLE_LISTENER, "console"));
     problems.extend(crate::MetricsAccess::new(config).err());
     problems.extend(console_problem(config));
     problems.extend(config.console_trusted_proxies().err());
@@ -28,24 +30,21 @@ fn bootstrap_servers_are_addresses(config: &Config, problems: &mut Vec<Problem>)
     }
 }
 
-fn metrics_listener_is_an_address(config: &Config, problems: &mut Vec<Problem>) {
-    if !config.get_str(keys::OTTLA_METRICS_LISTENER).trim().is_empty() && config.metrics_listener().is_none()
-    {
-        problems.push(Problem::with_remedy(
-            format!("{} is not host:port", named(config, keys::OTTLA_METRICS_LISTENER)),
-            "write it as localhost:9644 or 0.0.0.0:9644, or leave it empty to serve no metrics",
-        ));
-    }
+/// Checks that the address of an HTTP listener is `host:port`, `none` or empty.
+fn address_problem(config: &Config, key: &'static Key<String>, served: &str) -> Option<Problem> {
+    let text = config.get_str(key);
+    let is_valid = ["", "none"].contains(&text.trim()) || listeners::split_address(&text).is_some();
+    (!is_valid).then(|| {
+        Problem::with_remedy(
+            format!("{} is not host:port", named(config, key)),
+            format!("write it as localhost:PORT, or set it to none to serve no {served}"),
+        )
+    })
 }
 
 fn console_problem(config: &Config) -> Option<Problem> {
     let key = keys::OTTLA_CONSOLE_LISTENER;
-    let Some((host, _)) = config.console_listener() else {
-        let remedy = "write it as localhost:9645, or set it to none to serve no console";
-        let is_disabled = ["", "none"].contains(&config.get_str(key).trim());
-        return (!is_disabled)
-            .then(|| Problem::with_remedy(format!("{} is not host:port", named(config, key)), remedy));
-    };
+    let (host, _) = config.console_listener()?;
     let names: Vec<String> = config.broker_listeners().into_iter().map(|listener| listener.name).collect();
     if !config.has_role(BROKER) || names.is_empty() {
         return None;
@@ -72,11 +71,10 @@ fn console_problem(config: &Config) -> Option<Problem> {
 }
 
 fn http_endpoint_problem(config: &Config, endpoint: &HttpEndpoint) -> Option<Problem> {
-    let (name, address) = (endpoint.name, named(config, endpoint.address_key));
+    let name = endpoint.title;
+    let address = named(config, endpoint.address_key);
     let Some((_, port)) = endpoint.address(config) else {
-        let is_disabled = ["", "none"].contains(&config.get_str(endpoint.address_key).trim());
-        let remedy = format!("write it as localhost:PORT, or set it to none to serve no {name}");
-        return (!is_disabled).then(|| Problem::with_remedy(format!("{address} is not host:port"), remedy));
+        return address_problem(config, endpoint.address_key, name);
     };
     let names: Vec<String> = config.broker_listeners().into_iter().map(|listener| listener.name).collect();
     if !config.has_role(BROKER) || names.is_empty() {
@@ -88,10 +86,22 @@ fn http_endpoint_problem(config: &Config, endpoint: &HttpEndpoint) -> Option<Pro
             format!("set it to one of {}", names.join(", ")),
         ));
     };
+    if endpoint.is_client && !accepts_relayed_callers(config, &listener) {
+        return Some(Problem::with_remedy(
+            format!(
+                "{address}: listener {listener} requires client certificates or Kerberos, which the {name} cannot \
+                 pass on to the brokers"
+            ),
+            format!(
+                "set it to none, or name a listener with passwords or tokens in {}",
+                endpoint.security_key
+            ),
+        ));
+    }
     endpoint.is_more_exposed_than(config, &listener).then(|| {
         Problem::with_remedy(
             format!(
-                "{address} would let clients that cannot reach listener {listener} read and change the {name} \
+                "{address} would let clients that cannot reach listener {listener} use the {name} \
                  without authentication"
             ),
             format!(
