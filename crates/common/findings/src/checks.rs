@@ -424,7 +424,7 @@ checks! {
             "The schema registry of cluster {{ $labels.kafka_cluster }} has skipped {{ $value }} malformed records"
         );
     SCHEMAS_UNPARSABLE = "KafkaSchemasUnparsable", Warning, Clients,
-        "Clients still get these versions, but Ottla cannot decode their records or check a new version against them. To replace one, run `ottla schema config SUBJECT --compatibility NONE`, register a corrected schema, and restore the level.";
+        "Clients still get these versions, but Ottla cannot decode their records or check a new version against them. To replace one, run `ottla schema config SUBJECT --compatibility NONE`, register a corrected schema, restore the level, and delete the old version.";
     SCHEMAS_TOPIC = "KafkaSchemasTopicUnsafe", Warning, Clients,
         "Run `ottla config set topic:_schemas cleanup.policy=compact ottla.registry.protect=true`.";
     SCHEMAS_OTHER_WRITER = "KafkaOtherSchemaRegistry", Warning, Clients,
