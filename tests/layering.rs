@@ -58,7 +58,10 @@ const MAY_USE: &[(&str, &[&str])] = &[
     ("record-codec", &["model", "protocol", "client", "schema-formats"]),
     ("query", &["model", "client", "schema-formats", "units", "values"]),
     ("redrive", &["model", "protocol", "config", "diagnosis", "client", "plans", "query", "record-codec"]),
-    ("rest", &["model", "security", "supervisor", "client", "record-codec", "schema-formats", "values"]),
+    (
+        "rest",
+        &["model", "protocol", "security", "supervisor", "client", "record-codec", "schema-formats", "values"],
+    ),
     ("plans", &["model", "protocol", "security", "config", "client", "health"]),
     ("command-support", &["model", "config", "platform", "client", "plans", "query"]),
     (

@@ -6,6 +6,7 @@
 //!
 //! ```text
 //! Request ──▶ api ──▶ routes ──┬─▶ produce    plain, and Confluent's v2 and v3 ──▶ writer
+//!              │               ├─▶ jobs       receive and acknowledge
 //!              │               ├─▶ read       one partition, from an offset
 //!              ▼               └─▶ metadata
 //!             pool ──▶ caller: the connections, producer and schemas of one credential
@@ -18,6 +19,7 @@ mod call;
 mod caller;
 mod failure;
 mod host;
+mod jobs;
 mod json;
 mod message;
 mod metadata;

@@ -9,11 +9,12 @@ use serde_json::{Value, json};
 use crate::call::Route;
 use crate::failure::Failure;
 use crate::message::Response;
-use crate::{metadata, produce, read};
+use crate::{jobs, metadata, produce, read};
 
 /// Each module's routes, with its part of the OpenAPI description. The most frequent requests come first.
 const MODULES: &[(&[Route], &str)] = &[
     (produce::ROUTES, produce::OPENAPI),
+    (jobs::ROUTES, jobs::OPENAPI),
     (read::ROUTES, read::OPENAPI),
     (metadata::ROUTES, metadata::OPENAPI),
     (ROUTES, include_str!("openapi.json")),

@@ -16,14 +16,7 @@ use crate::failure::{Failure, KAFKA_ERROR};
 use crate::json::{self, ITEMS_MAX};
 use crate::message::{BODY_BYTES_MAX, JSON, Response, V2, V2_AVRO, V2_BINARY};
 use crate::resources::{Reservation, Resources};
-use crate::shown::write_value;
-
-/// Limit on a decompressed batch. The limit on concurrent computations bounds how many there are.
-const BATCH_BYTES_MAX: usize = 16 << 20;
-/// The estimated size of a header beside its bytes, in memory and in JSON.
-const HEADER_BYTES: usize = 64;
-/// A response takes no further record once its JSON is this many times as large as the records, or reaches the size of a body.
-const EXPANSION_MAX: usize = 4;
+use crate::shown::{BATCH_BYTES_MAX, EXPANSION_MAX, detach, estimated_bytes, write_value};
 
 pub(super) struct Page {
     records: Vec<Record>,
@@ -52,7 +45,7 @@ impl Page {
         let mut records = Vec::new();
         let mut bytes = 0;
         let visited = fetched.visit(BATCH_BYTES_MAX, |record| {
-            let size = record.size_bytes() + HEADER_BYTES * record.headers.len();
+            let size = estimated_bytes(&record);
             if !records.is_empty() && (bytes + size > bytes_max || records.len() == ITEMS_MAX) {
                 return ControlFlow::Break(());
             }
@@ -141,13 +134,4 @@ impl Page {
 
 fn base64(bytes: Option<&Bytes>) -> Option<String> {
     bytes.map(|bytes| STANDARD.encode(bytes))
-}
-
-/// Copies a record's bytes, so that it does not keep its whole batch in memory.
-fn detach(mut record: Record) -> Record {
-    let headers = record.headers.iter_mut().flat_map(|(name, value)| [Some(name), value.as_mut()]);
-    for bytes in headers.chain([record.key.as_mut(), record.value.as_mut()]).flatten() {
-        *bytes = Bytes::copy_from_slice(bytes);
-    }
-    record
 }
