@@ -25,6 +25,6 @@ while seen != {0, 1, 2}:
         at += 4
     number, = struct.unpack(">d", value[at:])
     print(kind, metric, broker, topic, partition, number)
-    if topic in ("-", "t"):
+    if topic in ("-", "t_u"):
         seen.add(kind)
 consumer.close()

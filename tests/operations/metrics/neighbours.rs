@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use tests::broker_process::BrokerProcess;
 use tests::tool::Tool;
+use tests::wait::until;
 
 use super::http::get;
 use super::samples::Samples;
@@ -69,10 +70,48 @@ fn kafka_ui_shows_brokers_topics_and_groups() {
 #[ignore = "tier 2: needs kcat, python"]
 fn cruise_control_finds_the_records_of_its_reporter() {
     let broker = BrokerProcess::start(&["ottla.cruise.control.interval.ms=200"]);
-    kcat(&broker, &["-P", "-t", "t", "-p", "0"]).stdin("a\nb\n").succeeds();
+    kcat(&broker, &["-P", "-t", "t.u", "-p", "0"]).stdin("a\nb\n").succeeds();
     let read = Tool::python("cruise_control.py").arg(broker.address().to_string()).stdout();
     let begins = |head: &str| read.lines().any(|line| line.starts_with(head));
-    assert!(begins("0 5 1 - - 0") && begins("0 62 1 - - "), "processor and flushes of broker 1: {read}");
-    assert!(begins("1 2 1 t - "), "bytes into the topic: {read}");
-    assert!(begins("2 4 1 t 0 "), "size of the partition: {read}");
+    // The broker has served no follower, and Cruise Control needs those times too.
+    let missing: Vec<_> = (16..=62).filter(|kind| !begins(&format!("0 {kind} 1 - - "))).collect();
+    assert!(begins("0 5 1 - - 0") && missing.is_empty(), "broker 1 lacks {missing:?}: {read}");
+    assert!(begins("1 2 1 t_u - "), "bytes into the topic: {read}");
+    assert!(begins("2 4 1 t_u 0 "), "size of the partition: {read}");
+}
+
+#[test]
+fn settings_of_cruise_controls_reporter_apply_and_self_balancing_is_reported() {
+    let broker = BrokerProcess::start(&[
+        "metric.reporters=com.linkedin.kafka.cruisecontrol.metricsreporter.CruiseControlMetricsReporter",
+        "cruise.control.metrics.reporter.metrics.reporting.interval.ms=200",
+        "cruise.control.metrics.topic=strimzi.cruisecontrol.metrics",
+        "cruise.control.metrics.topic.auto.create=true",
+        "cruise.control.metrics.topic.num.partitions=3",
+        "cruise.control.metrics.topic.replication.factor=1",
+        "cruise.control.metrics.topic.retention.ms=7200000",
+    ]);
+    let topic = "strimzi.cruisecontrol.metrics";
+    // Broker 1 writes to partition 1.
+    let read = || broker.ottla(&["consume", topic, "--partition", "1", "-f", "%k\\n"]).run().stdout;
+    until("the broker has written its metrics", || read().lines().any(|key| key == "1"));
+    let settings = broker.ottla(&["config", "get", &format!("topic:{topic}"), "-o", "json"]).stdout();
+    assert!(settings.contains("7200000"), "{settings}");
+
+    let is_reported = || broker.ottla(&["doctor", "-o", "json"]).run().stdout.contains("KafkaTwoBalancers");
+    assert!(!is_reported());
+    broker.ottla(&["config", "set", "brokers", "ottla.balance.enable=true"]).succeeds();
+    until("the doctor reports both balancers", is_reported);
+}
+
+#[test]
+fn cruise_control_without_a_reporter_is_recognized_by_its_client() {
+    let broker = BrokerProcess::start(&["ottla.balance.enable=true"]);
+    let is_reported = |client_id: &str| {
+        let setting = format!("client.id={client_id}");
+        broker.ottla(&["doctor", "-o", "json", "-X", &setting]).run().stdout.contains("KafkaTwoBalancers")
+    };
+    assert!(!is_reported("other"));
+    assert!(is_reported("kafka-cruise-control"));
+    until("the finding clears", || !is_reported("other"));
 }
