@@ -2,6 +2,7 @@
 
 mod private_api;
 mod reports;
+mod survey;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -34,6 +35,7 @@ use crate::leadership::Leadership;
 use crate::topic;
 use crate::workers::{Decided, Job, Workers};
 use crate::writer::{Writer, Written};
+use survey::Surveyor;
 
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(5);
 /// Time after which a registration that already exists is answered without the leader.
@@ -45,6 +47,8 @@ const BACKOFF_MIN: Duration = Duration::from_millis(10);
 const BACKOFF_MAX: Duration = Duration::from_millis(500);
 /// Ticks between checks for state that compaction of foreign records could lose.
 const REPAIR_TICKS: u32 = 5;
+/// Ticks between the steps of a search for versions that cannot be parsed.
+const SURVEY_TICKS: u32 = 2;
 
 /// The registry has not been loaded, or the leader of `_schemas-0` did not respond. A retry may succeed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -59,6 +63,7 @@ pub struct Registry {
     workers: Workers,
     writer: Arc<Writer>,
     forwarder: Forwarder,
+    surveyor: Arc<Surveyor>,
     /// Consecutive ticks, at least a second each, in which this broker was cut off from the active controller.
     cut_off_ticks: AtomicU64,
     /// Answered calls by operation and status.
@@ -91,6 +96,7 @@ impl Registry {
             forwarder: Forwarder::new(node, &follower),
             follower,
             workers,
+            surveyor: Arc::default(),
             cut_off_ticks: AtomicU64::new(0),
             requests: Mutex::default(),
         })
@@ -309,6 +315,12 @@ impl Service for Registry {
         if tick.every(REPAIR_TICKS) && self.is_leader() && needs_repair() {
             let writer = Arc::clone(&self.writer);
             Task::restarted("registry-repair").spawn(async move { writer.repair().await });
+        }
+        if tick.every(SURVEY_TICKS)
+            && self.is_leader()
+            && let Some(view) = self.follower.view()
+        {
+            self.surveyor.advance(view);
         }
         Box::pin(async {})
     }

@@ -16,7 +16,7 @@ use crate::version::StoredSchema;
 /// Maximum size of the texts that one call works through, with their dependencies.
 const CALL_BYTES_MAX: usize = 44 << 20;
 /// The work for a schema apart from its text, in bytes of text.
-const SCHEMA_BYTES: usize = 340;
+pub(crate) const SCHEMA_BYTES: usize = 340;
 /// Schemas that need more memory than this are parsed one at a time.
 const SMALL_FOOTPRINT_BYTES: usize = 4 << 20;
 

@@ -1,6 +1,6 @@
 //! All versions, indexed by subject, id, GUID and the targets of their references.
 
-use std::cmp::Ordering;
+use std::cmp::{Ordering, Reverse};
 use std::iter::Map;
 use std::sync::Arc;
 
@@ -76,17 +76,40 @@ fn subject_order(version: &Version) -> (&Subject, i32) {
     (&version.subject, version.number)
 }
 
-/// Returns a comparison with a version in `by_id`.
+/// The groups of the versions that share an id, from the best one to name in a response.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Rank {
+    Live,
+    Deleted,
+    Shadowed,
+}
+
+impl Rank {
+    fn of(version: &Version) -> Self {
+        match version {
+            Version { is_shadowed: true, .. } => Self::Shadowed,
+            Version { is_deleted: true, .. } => Self::Deleted,
+            _ => Self::Live,
+        }
+    }
+}
+
+/// Returns a comparison with a version in `by_id`. A subject's newest version comes first. Among shadowed ones the oldest does,
+/// because the first of them inherits the id.
 fn id_position(version: &Version) -> impl Fn(&Entry) -> Ordering {
-    fn order(it: &Version) -> (&str, bool, &str, i32) {
-        (it.subject.context(), it.is_shadowed, it.subject.name(), it.number)
+    fn order(it: &Version) -> (&str, Rank, &str, i32) {
+        let number = if it.is_shadowed { it.number } else { it.number.wrapping_neg() };
+        (it.subject.context(), Rank::of(it), it.subject.name(), number)
     }
     id_then(version.id, |it| order(it).cmp(&order(version)))
 }
 
-/// Returns a comparison with a version in `by_guid`.
+/// Returns a comparison with a version in `by_guid`. In each context, live versions come first.
 fn guid_position(version: &Version) -> impl Fn(&Entry) -> Ordering {
-    guid_then(guid(version), |it| subject_order(it).cmp(&subject_order(version)))
+    fn order(it: &Version) -> (&str, bool, &str, Reverse<i32>) {
+        (it.subject.context(), it.is_deleted, it.subject.name(), Reverse(it.number))
+    }
+    guid_then(guid(version), |it| order(it).cmp(&order(version)))
 }
 
 fn link_order(link: &Link) -> (&(Subject, i32), (&Subject, i32)) {
@@ -166,6 +189,10 @@ impl Index {
         self.by_subject.first(|it| subject_order(it).cmp(&(subject, number)))
     }
 
+    pub(crate) fn all(&self, include_deleted: bool) -> Versions<'_> {
+        self.list(include_deleted).range(|_| Ordering::Equal)
+    }
+
     /// Returns the versions of a subject in ascending order.
     pub(crate) fn of_subject(&self, subject: &Subject, include_deleted: bool) -> Versions<'_> {
         self.list(include_deleted).range(|it| it.subject.cmp(subject))
@@ -196,17 +223,17 @@ impl Index {
         self.by_id.first(id_then(id, |it| it.subject.context().cmp(context))).map(Entry::version)
     }
 
-    /// Returns the versions that have an id, with shadowed ones last.
+    /// Returns the versions that have an id: live ones, soft-deleted ones, and then shadowed ones.
     pub(crate) fn with_id(&self, context: &str, id: i32) -> Uses<'_> {
         self.by_id.range(id_then(id, |it| it.subject.context().cmp(context))).map(Entry::version)
     }
 
-    /// Returns a version that has an id, of the subject `name` in `context`.
+    /// Returns the version that has an id, of the subject `name` in `context`. Of several, a live one is preferred, and then the newest.
     pub(crate) fn with_id_in_subject(&self, (context, name): (&str, &str), id: i32) -> Option<&Arc<Version>> {
-        [false, true].into_iter().find_map(|is_shadowed| {
-            let sought = (context, is_shadowed, name);
+        [Rank::Live, Rank::Deleted, Rank::Shadowed].into_iter().find_map(|rank| {
+            let sought = (context, rank, name);
             let compare =
-                id_then(id, |it| (it.subject.context(), it.is_shadowed, it.subject.name()).cmp(&sought));
+                id_then(id, |it| (it.subject.context(), Rank::of(it), it.subject.name()).cmp(&sought));
             self.by_id.first(compare).map(Entry::version)
         })
     }
@@ -230,8 +257,17 @@ impl Index {
         self.by_guid.range(guid_then(guid, |it| it.subject.context().cmp(context))).map(Entry::version)
     }
 
-    pub(crate) fn with_guid_in_subject(&self, subject: (&str, &str), guid: u128) -> Option<&Arc<Version>> {
-        self.by_guid.first(guid_then(guid, |it| it.subject.key().cmp(&subject))).map(Entry::version)
+    pub(crate) fn with_guid_in_subject(
+        &self,
+        (context, name): (&str, &str),
+        guid: u128,
+    ) -> Option<&Arc<Version>> {
+        [false, true].into_iter().find_map(|is_deleted| {
+            let sought = (context, is_deleted, name);
+            let compare =
+                guid_then(guid, |it| (it.subject.context(), it.is_deleted, it.subject.name()).cmp(&sought));
+            self.by_guid.first(compare).map(Entry::version)
+        })
     }
 
     /// Returns the live and soft-deleted versions that refer directly to a version.

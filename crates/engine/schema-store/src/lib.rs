@@ -46,5 +46,5 @@ pub use error::Error;
 pub use handlers::{decide, read, try_read};
 pub use record::RECORD_BYTES_MAX;
 pub use response::{Decision, Record, Response};
-pub use state::{Counts, Malformed, State};
+pub use state::{Counts, Malformed, State, Survey, Unparsable};
 pub use version::Version;

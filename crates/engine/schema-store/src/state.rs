@@ -4,13 +4,14 @@ mod foreign;
 mod repair;
 mod replay;
 mod room;
+mod survey;
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use rpds::{RedBlackTreeMapSync, RedBlackTreeSetSync};
 use schema_formats::framing::SchemaId;
-use schema_formats::{Schema, SchemaError, Source, Strictness, footprint};
+use schema_formats::{Dependency, Schema, SchemaError, Source, Strictness, footprint};
 
 use crate::cache::{Cache, Parsed};
 use crate::config::{Config, Mode};
@@ -22,6 +23,7 @@ use crate::references::Resolver;
 use crate::subject::{DEFAULT_CONTEXT, GLOBAL_CONTEXT, Subject};
 use crate::version::Version;
 use foreign::{ForeignKeys, Sequence};
+pub use survey::{Survey, Unparsable};
 
 /// The registry's contents. Cloning takes constant time, and clones share the cache of parsed schemas.
 #[derive(Clone, Debug, Default)]
@@ -162,27 +164,32 @@ impl State {
             return Ok(parsed);
         }
         let content = version.content();
-        if let Some(name) = &content.extras().unknown_type {
-            return Ok(Err(SchemaError(format!("the schema type {name:.40} is not supported"))));
-        }
-        let resolver = Resolver::new(&self.index, content.format, Some((&version.subject, version.number)));
-        let dependencies = match resolver.resolve(version.subject.context(), &content.extras().references) {
+        let dependencies = match self.dependencies(version) {
             Ok(dependencies) => dependencies,
             // This failure is not cached, because a missing reference may still arrive.
-            Err(failure) => return Ok(Err(SchemaError(failure.into_message()))),
+            Err(error) => return Ok(Err(error)),
         };
         let source = Source { format: content.format, text: &content.text, dependencies: &dependencies };
         let bytes = footprint::of_schema(source);
         version.schema.footprint_bytes.store(bytes, Ordering::Relaxed);
         admit(bytes)?;
-        let source_bytes = content.text.len() + dependencies.iter().map(|it| it.text.len()).sum::<usize>();
-        version.schema.source_bytes.store(source_bytes, Ordering::Relaxed);
+        version.schema.source_bytes.store(source_bytes(source), Ordering::Relaxed);
         let _turn = self.cache.turn_to_parse(bytes);
         Ok(version.cached().unwrap_or_else(|| {
             let parsed = Schema::parse(source, Strictness::Stored).map(Arc::new);
             self.cache.insert(&version.schema, parsed.clone(), bytes / 2);
             parsed
         }))
+    }
+
+    fn dependencies(&self, version: &Version) -> Result<Vec<Dependency>, SchemaError> {
+        let content = version.content();
+        if let Some(name) = &content.extras().unknown_type {
+            return Err(SchemaError(format!("the schema type {name:.40} is not supported")));
+        }
+        let resolver = Resolver::new(&self.index, content.format, Some((&version.subject, version.number)));
+        let resolved = resolver.resolve(version.subject.context(), &content.extras().references);
+        resolved.map_err(|failure| SchemaError(failure.into_message()))
     }
 
     /// Counts the patterns of a cached schema, if they have been compiled.
@@ -220,6 +227,10 @@ impl State {
             None => subject.clone(),
         }
     }
+}
+
+fn source_bytes(source: Source<'_>) -> usize {
+    source.text.len() + source.dependencies.iter().map(|it| it.text.len()).sum::<usize>()
 }
 
 /// Returns the scopes whose settings can apply, from the innermost to the outermost.

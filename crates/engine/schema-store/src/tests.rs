@@ -10,6 +10,7 @@ mod registering;
 mod replay;
 mod routes;
 mod settings;
+mod survey;
 
 use std::collections::HashSet;
 

@@ -1,7 +1,7 @@
 //! A version of a subject, and the schema that it points to.
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
+use std::sync::{Arc, OnceLock};
 
 use arc_swap::ArcSwapOption;
 use schema_formats::{Format, Schema, SchemaError};
@@ -77,6 +77,8 @@ pub(crate) struct StoredSchema {
     pub(crate) has_counted_patterns: AtomicBool,
     /// Whether `parsed` was read since the cache last considered evicting it.
     pub(crate) is_used: AtomicBool,
+    /// Set by the first survey.
+    pub(crate) is_parsable: OnceLock<bool>,
 }
 
 impl StoredSchema {
@@ -92,6 +94,7 @@ impl StoredSchema {
             source_bytes: AtomicUsize::new(0),
             has_counted_patterns: AtomicBool::new(false),
             is_used: AtomicBool::new(false),
+            is_parsable: OnceLock::new(),
         })
     }
 }

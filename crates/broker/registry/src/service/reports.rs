@@ -64,6 +64,9 @@ pub(super) fn findings(registry: &Registry) -> Vec<Finding> {
             format!("Topic {SCHEMAS} has malformed records ({count}), such as at offset {offset}: {reason}");
         findings.push(checks::SCHEMAS_MALFORMED.finding(SCHEMAS, message));
     }
+    if let Some(view) = registry.follower.view() {
+        findings.extend(registry.surveyor.findings(view.topic_id));
+    }
     if registry.node.replicas.topic(SCHEMAS).is_some_and(|topic| topic.config().cleanup_policy.delete) {
         let message =
             format!("Retention can delete schemas, because the cleanup.policy of topic {SCHEMAS} has delete");

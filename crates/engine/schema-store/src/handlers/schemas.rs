@@ -167,6 +167,7 @@ fn listed<'a>(
         access.require_any(holders.owner, holders.all)?;
     }
     listed.retain(|it| include_deleted || !it.is_deleted);
+    listed.sort_by_key(|&it| (it.is_shadowed, &it.subject, it.number));
     Ok(listed)
 }
 

@@ -83,20 +83,22 @@ fn in_other_context(
 ) -> Option<Subject> {
     let Selector::Number(number) = selector else { return None };
     let (index, access) = (request.index, request.access);
-    if request.parameters.has_context()
-        || subject.context() != DEFAULT_CONTEXT
-        || index.latest(subject, true).is_some()
-    {
+    if index.latest(subject, true).is_some() {
         return None;
     }
-    let version = request.state.contexts.keys().find_map(|context| {
-        index
-            .get(&Subject::new(context, subject.name()), number)
-            .filter(|it| include_deleted || !it.is_deleted)
-    })?;
+    let version = namesakes(request, subject)
+        .find_map(|other| index.get(&other, number).filter(|it| include_deleted || !it.is_deleted))?;
     // A denial must not reveal the context.
     let is_readable = access.may_read(&version.subject) || access.first_referred([version]).is_some();
     is_readable.then(|| version.subject.clone())
+}
+
+/// Returns the subjects with the same name in the other contexts, if the call names no context.
+fn namesakes(request: &Request<'_>, subject: &Subject) -> impl Iterator<Item = Subject> {
+    let is_unqualified = !request.parameters.has_context() && subject.context() == DEFAULT_CONTEXT;
+    let contexts = request.state.contexts.keys().take_while(move |_| is_unqualified);
+    let others = contexts.filter(|context| *context != DEFAULT_CONTEXT);
+    others.map(|it| Subject::new(it, subject.name())).filter(|it| request.index.latest(it, true).is_some())
 }
 
 /// Lists the ids of the versions that refer to a version.
@@ -134,15 +136,16 @@ pub(super) fn by_metadata(request: &Request<'_>, subject: &Subject) -> Result<Re
 }
 
 /// Finds the version that has the schema in the body.
+///
+/// A converter that found an id in another context asks for its version in this way, with `deleted=true`. Only such a call searches the
+/// other contexts: a producer would write their ids, which consumers that name no subject take for ids of the default context.
 pub(super) fn look_up(request: &Request<'_>, subject: &Subject) -> Result<Response, Error> {
     let visibility = Visibility::of(request, subject);
     if visibility != Visibility::Referenced {
         request.access.require_read(subject)?;
     }
     let include_deleted = request.parameters.flag("deleted");
-    let mut candidate = Candidate::read(request, subject, visibility, false)?;
-    // The body may be a response about another subject.
-    (candidate.id, candidate.version) = (None, None);
+    let candidate = sought(request, subject, visibility)?;
     if let Some(version) = candidate.find(include_deleted) {
         if visibility == Visibility::Referenced {
             request.access.require_version(subject, Some(version))?;
@@ -152,9 +155,27 @@ pub(super) fn look_up(request: &Request<'_>, subject: &Subject) -> Result<Respon
     if visibility == Visibility::Referenced {
         request.access.require_read(subject)?;
     }
+    for other in namesakes(request, subject).take_while(|_| include_deleted) {
+        if let Some(version) = sought(request, &other, Visibility::All).ok().and_then(|it| it.find(true)) {
+            // Another node may just have registered the schema in the default context.
+            return Ok(Response::ok(request.describe(version).finish()).miss_if(true));
+        }
+    }
     request.require_subject(subject, include_deleted)?;
     candidate.parsed()?;
     let message =
         format!("Schema not found in {subject}: register it, or compare it with the subject's versions");
     Err(Error::new(code::SCHEMA_NOT_FOUND, message).miss())
+}
+
+fn sought<'a>(
+    request: &'a Request<'a>,
+    subject: &'a Subject,
+    visibility: Visibility,
+) -> Result<Candidate<'a>, Error> {
+    let mut candidate = Candidate::read(request, subject, visibility, false)?;
+    // The body may be a response about another subject.
+    candidate.id = None;
+    candidate.version = None;
+    Ok(candidate)
 }

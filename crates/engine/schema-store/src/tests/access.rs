@@ -202,4 +202,7 @@ fn a_version_in_another_context_needs_a_permission_and_a_denial_does_not_name_th
     let request = "GET /subjects/a/versions/1";
     assert_eq!(send(&mut registry, &[(Read, Topic("t"))], request, &Value::Null).status, 200);
     assert!(!message_of(40301, &send(&mut registry, &[], request, &Value::Null)).contains("prod"));
+    let look_up = "POST /subjects/a?deleted=true";
+    assert_eq!(send(&mut registry, &[(Read, Topic("a"))], look_up, &referrer("A", &[])).status, 200);
+    assert!(!message_of(40301, &send(&mut registry, &[], look_up, &referrer("A", &[]))).contains("prod"));
 }

@@ -81,3 +81,32 @@ fn only_an_empty_context_is_deleted() {
     assert_eq!(registry.send("DELETE /contexts/.prod", &Value::Null).status, 204);
     assert_eq!(registry.get("/contexts"), json!(["."]));
 }
+
+#[test]
+fn an_id_names_a_live_version_and_otherwise_the_newest() {
+    let mut registry = Registry::default();
+    let named = |registry: &mut Registry, query: &str| {
+        let found = registry.get(&format!("/schemas/ids/1{query}"));
+        json!([found["subject"], found["version"], found["deleted"]])
+    };
+    for _ in 0..2 {
+        registry.register("a", &schema(1));
+        registry.delete("/subjects/a");
+    }
+    assert_eq!(named(&mut registry, ""), json!(["a", 2, true]));
+    registry.register("b", &schema(1));
+    assert_eq!(named(&mut registry, ""), json!(["b", 1, false]));
+    assert_eq!(named(&mut registry, "?subject=a"), json!(["a", 2, true]));
+    let guid = registry.get("/schemas/ids/1")["guid"].as_str().unwrap().to_owned();
+    assert_eq!(registry.get(&format!("/schemas/guids/{guid}"))["deleted"], false);
+
+    assert_eq!(registry.register("a", &schema(1)), (1, 3));
+    for mut registry in [registry.compacted(), registry] {
+        for query in ["", "?subject=a"] {
+            assert_eq!(named(&mut registry, query), json!(["a", 3, false]));
+        }
+        let all = [("a", 1), ("a", 2), ("a", 3), ("b", 1)];
+        let all = all.map(|(subject, version)| json!({"subject": subject, "version": version}));
+        assert_eq!(registry.get("/schemas/ids/1/versions?deleted=true"), json!(all));
+    }
+}

@@ -286,3 +286,28 @@ fn a_numbered_version_is_found_in_another_context_if_the_default_one_lacks_the_s
     registry.register("a", &schema(3));
     registry.refuses(40402, "GET /subjects/a/versions/2");
 }
+
+#[test]
+fn a_converter_finds_the_version_of_a_schema_in_another_context_and_a_producer_does_not() {
+    let mut registry = Registry::default();
+    let order = referrer("Order", &[("Line", "line", 1)]);
+    registry.register(":.east:t", &schema(1));
+    registry.register(":.west:line", &referrer("Line", &[]));
+    registry.register(":.west:t", &order);
+    let look_up = "POST /subjects/t?normalize=false&deleted=true";
+    let response = registry.send(look_up, &order);
+    assert!(body_of(&response)["subject"] == ":.west:t" && response.is_miss());
+    for request in [
+        "POST /subjects/t",
+        "POST /subjects/:.:t?deleted=true",
+        "POST /contexts/.north/subjects/t?deleted=true",
+    ] {
+        registry.fails(40401, request, &order);
+    }
+    // The default context wins only if it has the schema.
+    registry.register("t", &schema(2));
+    assert_eq!(registry.ok(look_up, &schema(1))["subject"], ":.east:t");
+    registry.fails(40403, look_up, &schema(3));
+    registry.register("t", &schema(1));
+    assert_eq!(registry.ok(look_up, &schema(1))["subject"], "t");
+}
