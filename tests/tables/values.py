@@ -115,6 +115,12 @@ def evolution(lake: Lake) -> None:
     lake.ottla("table", "enable", "second")
     assert_same(own(lake.flushed_rows("second")), [{"id": 7}], "second")
 
+    captured = 'syntax = "proto3"; package shop-db.2026_orders; message Value { bool deleted = 1; string __deleted = 2; int32 unit-price = 3; }'
+    captured_id = lake.registry().register_schema("captured-value", Schema(captured, "PROTOBUF"))
+    write(lake, "captured", [b"\0" + captured_id.to_bytes(4) + b"\0\x08\x01\x12\x02no\x18\x05"])
+    lake.ottla("table", "enable", "captured")
+    assert_same(own(lake.flushed_rows("captured")), [{"deleted": True, "__deleted": "no", "unit-price": 5}], "captured")
+
 
 def plain_json(lake: Lake) -> None:
     write(lake, "plain", [b'{"a": 1.10}'])
@@ -371,7 +377,7 @@ def main() -> None:
     rng = random.Random(int(sys.argv[1]) if sys.argv[1:] else 1)
     with Lake() as lake:
         lake.ottla("topic", "create", "orders", "avro", "protobuf", "json", "evolving", "renamed", "plain", "pruned", "changes", "-n", "1")
-        lake.ottla("topic", "create", "second", "declared", "inferred", "envelopes", "-n", "1")
+        lake.ottla("topic", "create", "second", "captured", "declared", "inferred", "envelopes", "-n", "1")
         first_table(lake)
         for format in ("avro", "protobuf", "json"):
             random_types(lake, rng, format)

@@ -123,3 +123,20 @@ fn copies_keep_union_branches_and_filter_by_the_types_of_the_schema() {
     assert_eq!(fixture.stdout("consume large --decode").trim(), refunded);
     fixture.expect("consume events --filter value.amuont>100", 1, "has the field \"value.amuont\"");
 }
+
+#[test]
+fn protobuf_schema_of_kafka_connect_evolves_validates_and_decodes() {
+    let fixture = Fixture::new(&[]);
+    for column in ["", "int32 ID = 3; int32 id = 4;"] {
+        let fields = format!("bool deleted = 1; string __deleted = 2; {column}");
+        let text = format!(r#"syntax = "proto3"; package shop-db.2026_orders; message Value {{ {fields} }}"#);
+        fixture.stdout(&format!("schema register orders-value {}", fixture.file("v.proto", text)));
+    }
+    fixture.stdout("topic create orders");
+    fixture.stdout(
+        "config set topic:orders confluent.value.schema.validation=true ottla.schema.validation.payload=true",
+    );
+    let value = r#"{"deleted":true,"__deleted":"no","ID":1,"id":2}"#;
+    fixture.stdout(&format!("produce orders --value-schema latest --value {value}"));
+    assert_eq!(fixture.stdout("consume orders"), format!("{value}\n"));
+}
