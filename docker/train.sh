@@ -86,7 +86,7 @@ done
 tool tls dev-certs "$work/tls"
 printf '%s\n' security.protocol=SSL ssl.truststore.type=PEM "ssl.truststore.location=$work/tls/ca.pem" > "$work/client.properties"
 printf '%s\n' listeners=SSL://localhost:0 "log.dirs=$work/data-tls" "ssl.keystore.location=$work/tls/node.pem" \
-  ottla.metrics.listener= ottla.console.listener=none ottla.registry.listener=none > "$work/server.properties"
+  ottla.metrics.listener= ottla.console.listener=none ottla.registry.listener=none ottla.rest.listener=none > "$work/server.properties"
 start serve --config "$work/server.properties"
 client topic create encrypted --partitions 6
 client bench produce encrypted --time 3s --rate 2000 --size 1KiB

@@ -60,7 +60,16 @@ const MAY_USE: &[(&str, &[&str])] = &[
     ("redrive", &["model", "protocol", "config", "diagnosis", "client", "plans", "query", "record-codec"]),
     (
         "rest",
-        &["model", "protocol", "security", "supervisor", "client", "record-codec", "schema-formats", "values"],
+        &[
+            "model",
+            "protocol",
+            "security",
+            "supervisor",
+            "client",
+            "record-codec",
+            "schema-formats",
+            "values",
+        ],
     ),
     ("plans", &["model", "protocol", "security", "config", "client", "health"]),
     ("command-support", &["model", "config", "platform", "client", "plans", "query"]),

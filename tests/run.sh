@@ -4,14 +4,14 @@
 #   tests/run.sh [--install] [--skip STEP]... [STEP...]
 #
 # Steps: format clippy tier1 benches lints deny docs manual chart tier2 routine incidents. All of them run unless some are named.
-# The wide steps run only if they are named: kafka packages containers matrix legacy upgrade verbs production codec.
+# The wide steps run only if they are named: kafka packages containers matrix legacy upgrade verbs production http codec.
 # --install installs missing system packages. Without it they are listed, and whatever needs them is reported as skipped.
 # OTTLA_BIN is the absolute path of a binary to test instead of the debug build.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
 default_steps=(format clippy tier1 benches lints deny docs manual chart tier2 routine incidents)
-wide_steps=(kafka packages containers matrix legacy upgrade verbs production codec)
+wide_steps=(kafka packages containers matrix legacy upgrade verbs production http codec)
 all_steps=("${default_steps[@]}" "${wide_steps[@]}")
 usage() { echo "usage: tests/run.sh [--install] [--skip STEP]... [STEP...]; steps: ${all_steps[*]}" >&2; exit 2; }
 contains() { [[ " ${*:2} " == *" $1 "* ]]; } # WORD LIST...
@@ -67,7 +67,7 @@ step_lints() { needs go java node python rdkafka shellcheck; tests/lint.sh; }
 step_deny() { cargo fetch --locked; "$tools/cargo-deny" --frozen --log-level error check licenses bans sources; }
 step_docs() { RUSTDOC=$PWD/tests/rustdoc.sh cargo test --locked --workspace --doc --no-fail-fast --quiet; }
 step_manual() {
-  needs curl go java openssl python
+  needs curl go java node openssl python
   OTTLA_BIN=$binary "${OTTLA_CACHE:-$HOME/.cache/ottla}/venv/bin/python" -B -m tests.docs.check
 }
 step_production() {
@@ -78,6 +78,7 @@ step_verbs() {
   needs java python
   OTTLA_BIN=$binary "${OTTLA_CACHE:-$HOME/.cache/ottla}/venv/bin/python" -B -m tests.verbs
 }
+step_http() { needs nginx python; OTTLA_BIN=$binary tests/rest/run.sh; }
 step_kafka() { needs java; OTTLA_BINARY=$binary tests/kafka-tests/run.sh quick; }
 step_packages() { needs python; tests/packaging/packages.sh; }
 step_chart() {
@@ -160,7 +161,7 @@ run() {
 
 can_mount() { mkdir "$logs/mount" && mount -t tmpfs none "$logs/mount" 2> /dev/null && umount "$logs/mount"; }
 
-if is_chosen benches lints deny manual kafka packages chart containers tier2 routine incidents matrix legacy upgrade verbs production; then
+if is_chosen benches lints deny manual kafka packages chart containers tier2 routine incidents matrix legacy upgrade verbs production http; then
   echo "== install"
   tests/install.sh "${install[@]}"
 fi
@@ -171,7 +172,7 @@ run format
 run clippy
 run tier1
 run benches
-if is_chosen tier2 matrix || { [ -z "${OTTLA_BIN:-}" ] && is_chosen manual kafka packages chart containers routine incidents legacy upgrade verbs production; }; then
+if is_chosen tier2 matrix || { [ -z "${OTTLA_BIN:-}" ] && is_chosen manual kafka packages chart containers routine incidents legacy upgrade verbs production http; }; then
   cargo test --locked --no-run --quiet
 fi
 # The static checks compute while the system tests mostly wait, so they run side by side, at a lower priority. They must end before
@@ -197,6 +198,7 @@ run legacy
 run upgrade
 run verbs
 run production
+run http
 # Last, because it relinks the binary that the other steps run.
 run codec
 

@@ -25,6 +25,10 @@ class Worker:
         # The first and last offsets of the ranges that the next fetch accepts.
         self.acquired: list[tuple[int, ...]] = []
 
+    def find_coordinator(self, group: str) -> None:
+        find = request(frames.FIND_COORDINATOR, 1, string(group) + b"\0")
+        until(lambda: Reader(self.connection.call(find)).take("ih")[1] == 0, 150, "the group has a coordinator")
+
     def heartbeat(self) -> bool:
         """Returns whether the worker has its assignment."""
         topics = b"\0" if self.member_epoch else compact_array([compact_string(self.topic)])
@@ -71,8 +75,7 @@ def working(broker: Broker) -> Pass:
     group = next(NAMES)
     broker.configure("group", group, {"share.auto.offset.reset": "earliest"})
     workers = [Worker(broker, group, topic) for _ in range(WORKERS)]
-    find = request(frames.FIND_COORDINATOR, 1, string(group) + b"\0")
-    until(lambda: Reader(workers[0].connection.call(find)).take("ih")[1] == 0, 150, "the group has a coordinator")
+    workers[0].find_coordinator(group)
 
     def prepare() -> None:
         broker.fill(topic, frames.batches(1), WORKERS * (TURNS + 2))

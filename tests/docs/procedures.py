@@ -36,6 +36,7 @@ def default_addresses(s: Session, host: str = "localhost") -> dict[str, str]:
         "KAFKA_OTTLA_METRICS_LISTENER": s.address(f"{host}:9644"),
         "KAFKA_OTTLA_CONSOLE_LISTENER": s.address(f"{host}:9645"),
         "KAFKA_OTTLA_REGISTRY_LISTENER": s.address(f"{host}:8081"),
+        "KAFKA_OTTLA_REST_LISTENER": s.address(f"{host}:8082"),
         "KAFKA_OTTLA_TABLE_LISTENER": s.address(f"{host}:9646"),
     }
 
@@ -181,6 +182,19 @@ def schemas(s: Session, start: Start = start_default_broker) -> None:
     s.run(block(section, "ottla produce"), '{"id":1,"item":"tea"}', '{"id":2,"item":"cake"}', "orders-value")
     s.run(block("schemas.md#change-a-schema"), "Order.total.*default", fails="ottla schema register")
     s.run(block("schemas.md#reject-invalid-records"), "schema id", fails="ottla produce")
+
+
+def http_api(s: Session) -> None:
+    start_default_broker(s)
+    webhook = block("http.md#write-records", "/records/")
+    s.run(typed(webhook), re.escape(webhook.text.splitlines()[-1]))
+    s.run(block("http.md#write-records", "v2+json"), '"offset":2')
+    s.run(block("http.md#work-on-jobs", "config set"))
+    (s.directory / "worker.mjs").write_text(s.prepare(block("http.md#work-on-jobs", "fetch"), "localhost", None), encoding="utf-8")
+    worker = s.start("NO_COLOR=1 node worker.mjs").expect("packed order 3\n")
+    s.run("curl -fsS --json '{\"id\":4}' localhost:8082/records/orders")
+    worker.expect("packed order 1\npacked order 2\npacked order 3\npacked order 4\n")
+    s.run(block("http.md#read-a-partition"), "(?i)^ottla-next-offset: 4", '"value":{"id":2}')
 
 
 def tls(s: Session) -> None:
@@ -381,6 +395,7 @@ ALL: list[Callable[[Session], None]] = [
     quickstart,
     local_cluster,
     *EXAMPLES,
+    http_api,
     tls,
     scram,
     disaster_drill,

@@ -25,7 +25,7 @@ def start_production_cluster(s: Session, *settings: str) -> None:
     shared = [*CHECKLIST, *SMALL_INTERNAL_TOPICS, "delegation.token.secret.key=token-secret", f"ottla.table.storage=file://{s.home('tables')}", *settings]
     for node in NODES:
         host = "localhost" if node == 1 else f"host-{node}"
-        ports = {"metrics": 9644, "console": 9645, "table": 9646, "registry": 8081}
+        ports = {"metrics": 9644, "console": 9645, "table": 9646, "registry": 8081, "rest": 8082}
         listeners = [s.localize(f"ottla.{name}.listener={host}:{port}") for name, port in ports.items()]
         with (s.directory / f"{node}.properties").open("a", encoding="utf-8") as file:
             file.write("\n".join([*shared, *listeners, ""]))

@@ -38,7 +38,7 @@ if [ "$(property remote.log.storage.system.enable "$file")" = true ]; then
   # Local copies of tiered segments are deleted after seven session timeouts, and the tests wait only five seconds.
   export KAFKA_BROKER_SESSION_TIMEOUT_MS=500 KAFKA_BROKER_HEARTBEAT_INTERVAL_MS=100
 fi
-export KAFKA_OTTLA_REGISTRY_LISTENER=none
+export KAFKA_OTTLA_REGISTRY_LISTENER=none KAFKA_OTTLA_REST_LISTENER=none
 # The tests rely on Kafka's defaults. A broker without a value of its own follows the controller's.
 if [[ $(property process.roles "$file") == *controller* ]]; then
   [ -n "$(property default.replication.factor "$file")" ] || export KAFKA_DEFAULT_REPLICATION_FACTOR=1

@@ -44,7 +44,7 @@ start() {
   : > "$work/log"
   qemu-aarch64 "${@:2}" "$program" serve --data-dir "$work/data" --override "listeners=$1://127.0.0.1:0" \
     --override ssl.keystore.type=PEM --override "ssl.keystore.location=$work/keystore.pem" \
-    --override ottla.metrics.listener=127.0.0.1:0 --override ottla.console.listener=none --override ottla.registry.listener=none \
+    --override ottla.metrics.listener=127.0.0.1:0 --override ottla.console.listener=none --override ottla.registry.listener=none --override ottla.rest.listener=none \
     > "$work/log" 2>&1 &
   broker=$!
   for _ in $(seq 3000); do

@@ -12,7 +12,7 @@ trap '[ -z "$broker" ] || stop || true; rm -rf "$work"' EXIT
 start() {
   : > "$work/log"
   "$program" serve --data-dir "$work/data" --override listeners=PLAINTEXT://127.0.0.1:0 --override ottla.metrics.listener= \
-    --override ottla.console.listener=none --override ottla.registry.listener=none >> "$work/log" 2>&1 &
+    --override ottla.console.listener=none --override ottla.registry.listener=none --override ottla.rest.listener=none >> "$work/log" 2>&1 &
   broker=$!
   for _ in $(seq 600); do
     address=$(sed -nE 's/.*"kafka":"([^"]+)".*/\1/p' "$work/log")

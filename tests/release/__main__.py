@@ -49,7 +49,7 @@ STEPS = [
     Step("scripts", "exec python3 -B -m unittest tests.release.test_scripts"),
     BUILD,
     on_binary("publish", "tests/install.sh; exec tests/packaging/publish.sh"),
-    *map(wide, ["kafka", "packages", "containers", "matrix", "legacy", "upgrade", "verbs", "production"]),
+    *map(wide, ["kafka", "packages", "containers", "matrix", "legacy", "upgrade", "verbs", "production", "http"]),
     module("incidents", "incidents"),
     module("verdicts", "verdicts --seed $RANDOM"),
     module("routine-all", "routine"),

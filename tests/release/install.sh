@@ -11,6 +11,7 @@ exec 9> "$cache/install.lock"; flock 9
 
 packages=()
 for package in docker-registry mmdebstrap; do command -v $package > /dev/null || packages+=("$package"); done
+command -v syslog-ng > /dev/null || packages+=(syslog-ng-core syslog-ng-mod-http)
 if [ ${#packages[@]} -gt 0 ]; then
   [[ ${1:-} = --install || ${CI:-} = true ]] || { echo "Missing Debian packages: ${packages[*]}; run: tests/release/install.sh --install" >&2; exit 1; }
   apt-get update

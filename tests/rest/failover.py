@@ -93,7 +93,7 @@ class Workers(contextlib.ExitStack):
 
 
 def failed_jobs(cluster: HttpCluster) -> set[Position]:
-    listed = cluster.ottla("share", "failed", GROUP, "--output=json")
+    listed = cluster.ottla("consume", TOPIC, "--failed", GROUP, "--output=json")
     return {(job["partition"], job["offset"]) for job in map(json.loads, listed.splitlines())}
 
 

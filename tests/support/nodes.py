@@ -126,6 +126,7 @@ class Cluster:
             "group.initial.rebalance.delay.ms": 0,
             "ottla.metrics.listener": "",
             "ottla.registry.listener": "none",
+            "ottla.rest.listener": "none",
             "ottla.console.listener": "none",
         }
         for topic in ("offsets.topic", "transaction.state.log", "share.coordinator.state.topic"):

@@ -63,7 +63,7 @@ fi
 for node in "${nodes[@]}"; do
   "$ottla" storage info --config "$dir/$node/server.properties" | tail -n +6
   "$ottla" serve --config "$dir/$node/server.properties" --override ottla.metrics.listener= --override ottla.console.listener=none \
-    --override ottla.registry.listener=none > "$dir/$node/ottla.log" 2>&1 &
+    --override ottla.registry.listener=none --override ottla.rest.listener=none > "$dir/$node/ottla.log" 2>&1 &
   pids+=($!)
 done
 for index in "${!nodes[@]}"; do started "$dir/${nodes[$index]}/ottla.log" "${pids[$index]}"; done

@@ -22,7 +22,7 @@ start_ottla() {
   "$ottla" storage info --config "$properties" | tail -n +6
   rm -f "$dir/ottla.log"
   "$ottla" serve --config "$properties" --override ottla.metrics.listener= --override ottla.console.listener=none \
-    --override ottla.registry.listener=none > "$dir/ottla.log" 2>&1 &
+    --override ottla.registry.listener=none --override ottla.rest.listener=none > "$dir/ottla.log" 2>&1 &
   pid=$!
   until grep -qs 'Kafka Server started' "$dir/ottla.log"; do kill -0 "$pid"; sleep 0.1; done
 }
