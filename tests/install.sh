@@ -141,6 +141,15 @@ install_kafka() {
   "$here/kafka-tests/setup.sh"
   # Here, because two Maven processes must not fill the local repository at once.
   install_junit_libraries
+  install_avro
+}
+
+install_avro() {
+  local pom=$here/../crates/common/schema-formats/tests/avro/pom.xml
+  ! cmp -s "$pom" "$cache/avro/pom.xml" || return 0
+  rm -rf "$cache/avro"
+  MAVEN_OPTS=-XX:TieredStopAtLevel=1 mvn -q -B -f "$pom" dependency:copy-dependencies -DoutputDirectory="$cache/avro"
+  cp "$pom" "$cache/avro"
 }
 
 install_junit_libraries() {

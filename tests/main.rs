@@ -11,6 +11,7 @@ mod layering;
 mod progress;
 mod registry;
 mod release;
+mod rest;
 mod tables;
 mod toolchain;
 

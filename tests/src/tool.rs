@@ -92,6 +92,12 @@ impl Tool {
         Self::module("venv", &format!("progress.{module}"))
     }
 
+    /// A module of `tests/rest`, which starts its own nodes.
+    #[must_use]
+    pub fn rest(module: &str) -> Self {
+        Self::module("venv", &format!("rest.{module}"))
+    }
+
     /// A module of `tests/teams`, which starts its own nodes and identity provider.
     #[must_use]
     pub fn teams(module: &str) -> Self {
