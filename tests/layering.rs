@@ -130,7 +130,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
         ],
     ),
     ("replication", &["model", "timebase", "metadata", "storage", "supervisor"]),
-    ("coordinator", &["model", "timebase", "metadata", "protocol", "topic-pattern", "supervisor"]),
+    ("coordinator", &["model", "timebase", "metadata", "protocol", "topic-pattern", "supervisor", "varint"]),
     ("logging", &["platform"]),
     ("metric-catalog", &[]),
     ("node", &["metric-catalog"]),

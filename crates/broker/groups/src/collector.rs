@@ -53,7 +53,11 @@ impl Collector for GroupCollector {
                 return;
             }
             let group = survey.complete(group);
-            families.set(catalog::GROUP_MEMBERS, &[&group.group_id], group.members);
+            families.set(
+                catalog::GROUP_MEMBERS,
+                &[&group.group_id],
+                group.members + usize::from(group.is_attended),
+            );
             let labels = [&*group.group_id, group.group_type, group.state, &*coordinator];
             families.set(catalog::GROUP_INFO, &labels, 1);
             collect_offsets(node, &image, &group, &mut lookups, families);

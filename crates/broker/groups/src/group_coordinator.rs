@@ -111,18 +111,38 @@ impl GroupCoordinator {
         request: GroupRequest,
         reply: impl FnOnce(Submitted<GroupResponse>) -> Reply + Send + 'static,
     ) -> Reply {
-        let refusal = || Submitted::Done(Err(ErrorCode::CoordinatorLoadInProgress));
         match self.admission(&group_id, &request) {
             Admission::Granted => reply(self.submit(&group_id, request)),
-            Admission::Refused => reply(refusal()),
-            Admission::Unlisted(is_in_source) => Reply::Deferred(Box::pin(async move {
-                // The mirror's state may change during the lookup.
-                if is_in_source.await || matches!(self.admission(&group_id, &request), Admission::Refused) {
-                    reply(refusal())
-                } else {
-                    reply(self.submit(&group_id, request))
-                }
+            Admission::Refused => reply(Submitted::Done(Err(ErrorCode::CoordinatorLoadInProgress))),
+            unlisted @ Admission::Unlisted(_) => Reply::Deferred(Box::pin(async move {
+                reply(self.submit_if_admitted(unlisted, &group_id, request).await)
             })),
+        }
+    }
+
+    /// Like [`Self::submit_join`], for workers that are not members.
+    pub async fn submit_attendance(&self, group_id: &str, request: GroupRequest) -> Submitted<GroupResponse> {
+        self.submit_if_admitted(self.admission(group_id, &request), group_id, request).await
+    }
+
+    async fn submit_if_admitted(
+        &self,
+        admission: Admission,
+        group_id: &str,
+        request: GroupRequest,
+    ) -> Submitted<GroupResponse> {
+        let is_refused = match admission {
+            Admission::Granted => false,
+            Admission::Refused => true,
+            // The mirror's state may change during the lookup.
+            Admission::Unlisted(is_in_source) => {
+                is_in_source.await || matches!(self.admission(group_id, &request), Admission::Refused)
+            }
+        };
+        if is_refused {
+            Submitted::Done(Err(ErrorCode::CoordinatorLoadInProgress))
+        } else {
+            self.submit(group_id, request)
         }
     }
 

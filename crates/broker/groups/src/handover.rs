@@ -2,7 +2,7 @@
 
 use std::fmt::Debug;
 
-use coordinator::group::{GroupRequest, GroupSnapshot, subscribed_topics};
+use coordinator::group::{GroupRequest, GroupSnapshot, ShareStatesRequest, subscribed_topics};
 use futures_util::future::BoxFuture;
 use protocol::Str;
 
@@ -69,6 +69,9 @@ impl Subscription {
             }
             GroupRequest::ShareGroupHeartbeat { request, .. } if request.member_epoch == JOIN_EPOCH => {
                 named(request.subscribed_topic_names.clone())
+            }
+            GroupRequest::ShareStates { request: ShareStatesRequest::Attend(topics), .. } => {
+                named(Some(topics.iter().map(|name| Str::from(&**name)).collect()))
             }
             _ => return None,
         })

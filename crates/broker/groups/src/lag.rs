@@ -157,7 +157,11 @@ impl Lookups<'_> {
         let log = readable_offsets(&partition)?;
         let from = |offset: Offset| offset.max(log.start)..log.end;
         let lag = length(&from(committed));
-        Some((lag, if lag == 0 { Some(0.0) } else { self.lag_seconds(key, &partition, from(oldest)) }))
+        let unread = from(oldest);
+        Some((
+            lag,
+            if lag == 0 || unread.is_empty() { Some(0.0) } else { self.lag_seconds(key, &partition, unread) },
+        ))
     }
 
     /// Returns the age of the first record in `unread`, or 0 if the range holds only transaction markers.

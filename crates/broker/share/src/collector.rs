@@ -22,6 +22,7 @@ impl Collector for ShareCollector {
             collect_partitions(&self.0, families);
             collect_unfinished_jobs(&self.0, families);
             collect_accounts(&self.0, families);
+            collect_failed_jobs(&self.0, families);
             collect_dead_letters(&self.0, families);
         }
     }
@@ -90,7 +91,7 @@ fn collect_accounts(service: &Share, families: &mut Families) {
         for problem in &statement.problems {
             let partition = &*statement.key.partition.to_string();
             match problem {
-                Problem::Discards { last_offset, .. } => {
+                Problem::FailedJobs { last_offset, .. } => {
                     families.set(catalog::SHARE_LAST_DISCARDED, &[group, topic, partition], *last_offset);
                 }
                 Problem::LocksExpire { worker } => {
@@ -104,6 +105,18 @@ fn collect_accounts(service: &Share, families: &mut Families) {
     }
     for (labels, count) in sums {
         families.set(catalog::SHARE_JOB_OUTCOMES, &labels, count);
+    }
+}
+
+fn collect_failed_jobs(service: &Share, families: &mut Families) {
+    let image = service.node.image();
+    let mut sums = BTreeMap::<_, u64>::new();
+    for report in service.partitions.survey.reports(&image, service.node.node_id) {
+        let Some(topic) = image.topic_by_id(report.partition().0) else { continue };
+        *sums.entry((report.group_id, &*topic.name)).or_default() += report.counts.waiting;
+    }
+    for ((group, topic), count) in sums {
+        families.set(catalog::SHARE_FAILED_JOBS, &[&group, topic], count);
     }
 }
 

@@ -15,7 +15,6 @@ mod source;
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use coordinator::share_partition::DeadLetter;
 use metadata::{ConfigResourceKind, MetadataImage, TopicImage};
 use model::{ApiError, Offset, TopicPartition, clamp};
 use node::clock;
@@ -29,7 +28,7 @@ use tokio::sync::Semaphore;
 use creation::TopicCreator;
 pub(crate) use group::DeadLetterStatus;
 use group::GroupState;
-use letter::Letters;
+pub(crate) use letter::Letters;
 use queue::QueueRules;
 use source::Contents;
 
@@ -106,20 +105,14 @@ impl DeadLetters {
         statuses.collect()
     }
 
-    /// Writes letters about records of `source`, which this broker leads. Returns the offset up to which they are committed. The
+    /// Writes letters about records of a partition that this broker leads. Returns the offset up to which they are committed. The
     /// rest are dropped, which is counted and logged. A letter may be written twice.
     ///
     /// If the share partition closes while the letters wait for their topic, returns without writing them. The broker that next loads
     /// the share partition sends them.
-    pub(crate) async fn send(
-        &self,
-        group_id: &str,
-        source: &TopicPartition,
-        dead_letter: &DeadLetter,
-        is_closed: &(dyn Fn() -> bool + Sync),
-    ) -> Offset {
+    pub(crate) async fn send(&self, letters: Letters<'_>, is_closed: &(dyn Fn() -> bool + Sync)) -> Offset {
+        let Letters { group_id, source, dead_letter, .. } = letters;
         let group = self.group(group_id);
-        let letters = Letters { group_id, source, dead_letter };
         let mut next = dead_letter.first_offset;
         while next <= dead_letter.last_offset
             && self.creator.wait_for_topic(group_id, &group, is_closed).await
@@ -172,6 +165,11 @@ impl DeadLetters {
         written.inspect_err(|_| group.failed_produce_requests.add(1))?;
         group.written.add(end.0.abs_diff(next.0));
         Ok(end)
+    }
+
+    /// Drops the counters of a group that was deleted.
+    pub(crate) fn forget(&self, group_id: &str) {
+        self.groups.lock().remove(group_id);
     }
 
     fn group(&self, group_id: &str) -> Arc<GroupState> {

@@ -6,6 +6,7 @@ mod delete_share_group_offsets;
 mod delete_share_group_state;
 mod describe_share_group_offsets;
 mod initialize_share_group_state;
+mod queues;
 mod read_share_group_state;
 mod read_share_group_state_summary;
 mod share_acknowledge;
@@ -18,7 +19,7 @@ mod write_share_group_state;
 
 use std::sync::Arc;
 
-use node::api::Api;
+use node::api::{Api, ApiId};
 use protocol::ApiKey;
 
 use crate::Share;
@@ -90,5 +91,8 @@ pub(crate) fn apis(service: &Arc<Share>) -> Vec<Api> {
             read_share_group_state_summary::VERSIONS,
             read_share_group_state_summary::handle,
         ),
+        Api::of(service, ApiId::Queues, queues::VERSIONS, |context, input| {
+            context.answer_later(input, queues::handle)
+        }),
     ]
 }

@@ -1,18 +1,35 @@
 //! Health checks of share groups.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
-use diagnosis::jobs::list_offsets;
+use diagnosis::jobs::{Counts, FailedCounts};
 use findings::{Finding, checks};
+use model::shell;
 use node::failures::RECENT;
 use tokio::time::Instant;
 
 use crate::Share;
+use crate::share_group_states::key;
 use crate::share_partitions::{Problem, ShareSettings, Statement};
 
-/// Returns the statements of all accounts, without the problems of muted groups.
+/// Returns the statements of all accounts and of the partitions with failed jobs, without the problems of muted groups.
 pub(crate) fn statements(service: &Share) -> Vec<Statement> {
     let mut statements = service.partitions.accounts.statements(Instant::now());
+    let image = service.node.image();
+    let reports = service.partitions.survey.reports(&image, service.node.node_id);
+    statements.extend(reports.into_iter().filter_map(|report| {
+        let (topic_id, partition) = report.partition();
+        let FailedCounts { waiting: count, is_approximate, .. } = report.counts;
+        Some(Statement {
+            problems: vec![Problem::FailedJobs { count, is_approximate, last_offset: report.last_held? }],
+            key: key(&report.group_id.into(), topic_id, partition),
+            topic: Arc::clone(&image.topic_by_id(topic_id)?.name),
+            counts: Counts::default(),
+            deleted_end: 0,
+            discarded_offsets: Vec::new(),
+        })
+    }));
     for statement in statements.iter_mut().filter(|it| !it.problems.is_empty()) {
         if ShareSettings::of(&service.node.live, &statement.key.group_id).is_muted {
             statement.problems.clear();
@@ -46,12 +63,17 @@ fn job_finding(statement: &Statement, problem: &Problem) -> Finding {
     let (group, partition) =
         (&statement.key.group_id, format!("{}-{}", statement.topic, statement.key.partition));
     let (check, predicate) = match problem {
-        Problem::Discards { count, .. } => {
-            let (jobs, offsets) =
-                (if *count == 1 { "job" } else { "jobs" }, list_offsets(&statement.discarded_offsets));
+        Problem::FailedJobs { count, is_approximate, .. } => {
+            let limit = if *is_approximate { "up to " } else { "" };
+            let jobs = if *count == 1 { "job" } else { "jobs" };
+            let show = shell::with_operand(
+                "ottla consume",
+                &statement.topic,
+                &format!(" --failed={}", shell::quote(group)),
+            );
             (
                 checks::JOBS_DISCARDED,
-                format!("has discarded {count} failed {jobs} of {partition}. Latest offsets: {offsets}"),
+                format!("has {limit}{count} failed {jobs} in {partition}, which `{show}` shows"),
             )
         }
         Problem::LocksExpire { worker } => (

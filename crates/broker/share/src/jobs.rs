@@ -13,10 +13,10 @@ use node::clock;
 use replication::{FetchIsolation, Partition};
 use tokio::time::Instant;
 
-use crate::Share;
 use crate::positions::position;
 use crate::share_group_states::{CONCURRENCY_MAX, key};
 use crate::share_partitions::ShareSettings;
+use crate::{Share, failed_jobs};
 
 impl Share {
     /// Returns what this broker knows about each partition of `topics`, which must have no duplicates.
@@ -65,6 +65,8 @@ impl Share {
                 None => None,
             };
             jobs.unfinished = Some(unfinished(&window, &log, young_from));
+            let failed = self.states.read_failed_once(&key).await.ok().flatten();
+            jobs.failed = failed.map(|failed| failed_jobs::count(&failed, log.start.0));
         }
         (is_counted || jobs.unfinished.is_some()).then_some(jobs)
     }

@@ -3,11 +3,16 @@
 //! Three roles may be on three different brokers: the group coordinator assigns partitions to members
 //! (`share_group_states`), a partition's leader hands out its records (`share_partitions`), and the share
 //! coordinator stores which of them are done (`share_coordinator`, reached through `share_states`).
+//!
+//! Ottla adds a durable list of failed jobs (`failed_jobs`), and workers that take jobs without being members (`attendance`).
 
 #![cfg_attr(test, allow(clippy::disallowed_methods, reason = "tests may spawn without a supervisor"))]
 
+mod attendance;
+mod broker_calls;
 mod collector;
 mod dead_letters;
+mod failed_jobs;
 mod handlers;
 mod health;
 mod jobs;
@@ -18,7 +23,7 @@ mod share_partitions;
 mod share_states;
 mod start_offsets;
 
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 
 use findings::Finding;
 use futures_util::future::BoxFuture;
@@ -26,6 +31,7 @@ use groups::Groups;
 use groups::group_coordinator::GroupCoordinator;
 use metadata::{MetadataDelta, MetadataImage};
 use metric_catalog::Collector;
+use network::peer::PeerPool;
 use node::Node;
 use node::api::Api;
 use node::context::ServiceContext;
@@ -36,6 +42,7 @@ use tokio::time::Instant;
 
 use collector::ShareCollector;
 use dead_letters::DeadLetters;
+use failed_jobs::Survey;
 use share_coordinator::ShareCoordinator;
 use share_group_states::Initializing;
 use share_partitions::SharePartitions;
@@ -56,6 +63,9 @@ pub struct Share {
     partitions: Arc<SharePartitions>,
     dead_letters: Arc<DeadLetters>,
     initializing: Initializing,
+    peers: PeerPool,
+    /// For work that outlives a request.
+    this: Weak<Self>,
 }
 
 impl Share {
@@ -66,14 +76,17 @@ impl Share {
         let states =
             ShareStates::new(config, Arc::clone(&coordinator), Arc::clone(live), Arc::clone(channel));
         let dead_letters = DeadLetters::new(Arc::clone(live), Arc::clone(replicas), Arc::clone(channel));
-        let share = Arc::new(Self {
+        let survey = Survey::new(Arc::clone(&node.job_holds));
+        let share = Arc::new_cyclic(|this| Self {
             node: Arc::clone(node),
             groups: Arc::clone(&groups.coordinator),
             coordinator,
             states: Arc::new(states),
-            partitions: Arc::new(SharePartitions::new(config, live, replicas)),
+            partitions: Arc::new(SharePartitions::new(config, live, replicas, survey)),
             dead_letters: Arc::new(dead_letters),
             initializing: Initializing::default(),
+            peers: live.broker_pool("queues", broker_calls::CALL_TIMEOUT),
+            this: this.clone(),
         });
         groups.measure_share_groups_with(share.clone());
         share
@@ -89,15 +102,20 @@ impl Service for Share {
         self.coordinator.shards.elect(image);
     }
 
-    fn apply(&self, _: &Arc<MetadataImage>, delta: &MetadataDelta) {
+    fn apply(&self, image: &Arc<MetadataImage>, delta: &MetadataDelta) {
         self.coordinator.apply(delta);
         self.partitions.apply(delta);
+        self.partitions.survey.apply(image, delta, self.node.node_id);
     }
 
     fn run(self: Arc<Self>, _: &Tasks) {
         spawn_restarting("share-state-timers", Arc::clone(&self.coordinator.shards), Shards::run_timers);
         spawn_restarting("share-state-pruning", Arc::clone(&self.coordinator), ShareCoordinator::run_pruning);
         spawn_restarting("share-partition-timers", Arc::clone(&self.partitions), SharePartitions::run_timers);
+        if self.node.is_broker() {
+            self.node.spawn_until_shutdown("failed-job-surveys", Arc::clone(&self), Self::run_surveys);
+            self.node.spawn_until_shutdown("share-attendance", Arc::clone(&self), Self::run_attendance);
+        }
     }
 
     fn tick(&self, tick: Tick) -> BoxFuture<'_, ()> {

@@ -18,7 +18,15 @@ use crate::share_group_states::{CONCURRENCY_MAX, each, key};
 /// comparable to a committed offset. Returns `None` before the group's first fetch.
 pub(crate) fn position(summary: &StateSummary) -> Option<Offset> {
     let finished = i64::from(summary.delivery_complete_count.max(0));
-    summary.start_offset.map(|start| Offset(start.0.saturating_add(finished)))
+    let redriven = summary.progress.map_or(0, |progress| progress.redriven);
+    summary
+        .start_offset
+        .map(|start| Offset(start.0.saturating_add(finished).saturating_sub_unsigned(redriven).max(0)))
+}
+
+/// Returns the offset of the oldest unfinished job, or `None` before the group's first fetch.
+pub(crate) fn first_unfinished(summary: &StateSummary) -> Option<Offset> {
+    summary.start_offset.map(|start| summary.progress.map_or(start, |progress| progress.first_unfinished))
 }
 
 impl Share {
@@ -50,7 +58,7 @@ impl Share {
         Some(Ok(SharePosition {
             topic,
             partition,
-            start: summary.start_offset?,
+            start: first_unfinished(&summary)?,
             offset: position(&summary)?,
         }))
     }

@@ -42,7 +42,11 @@ impl Share {
     /// Initializes states at the start offsets that an administrator chose.
     pub(crate) async fn initialize_share_states(&self, states: InitializeStates) -> Outcomes<()> {
         let _turn = self.initializing.begin_all(keys_of(&states).collect()).await;
-        self.initialize(states).await
+        let group_id = Arc::clone(&states.group_id);
+        let outcomes = self.initialize(states).await;
+        self.reset_everywhere(&group_id, outcomes.keys().map(|(topic_id, _)| *topic_id).collect(), false)
+            .await;
+        outcomes
     }
 
     /// Initializes the states and notifies the group, which then assigns the partitions to its members.
@@ -106,6 +110,7 @@ impl Share {
         let gone: Vec<Uuid> =
             topics.iter().filter(|(_, outcome)| outcome.is_ok()).map(|(topic_id, _)| *topic_id).collect();
         if !gone.is_empty() {
+            self.reset_everywhere(&group_id, gone.iter().copied().collect(), true).await;
             self.notify_share_group(&group_id, ShareStatesRequest::Deleted(gone)).await;
         }
         topics

@@ -2,11 +2,12 @@
 //!
 //! A share partition is opened when a member first fetches it. It is closed when its group's last session
 //! ends, when leadership moves, or when the share coordinator reports that the group's state has been
-//! replaced. Lock order: a session, the groups, a share partition, its account or the saved retry delays.
+//! replaced. Requests without a session keep the group open with a lease. Lock order: a session, the groups, a share partition, its account or the saved retry delays.
 
 mod accounts;
 mod group;
 mod group_partition;
+mod leases;
 mod queue;
 mod retry_delays;
 mod sessions;
@@ -19,22 +20,25 @@ use std::time::Duration;
 
 use config::{Config, keys};
 use metadata::{ConfigResourceKind, MetadataDelta};
-use model::{BrokerId, ErrorCode, Uuid};
+use model::{BrokerId, ErrorCode, LeaderEpoch, Uuid};
 use node::live_configs::LiveConfigs;
 use node::reader::PartitionReader;
 use parking_lot::Mutex;
-use replication::ReplicaManager;
+use replication::{Partition, ReplicaManager};
 use tokio::runtime::Handle;
 use tokio::time::Instant;
 
 use crate::dead_letters::DeadLetters;
+use crate::failed_jobs::Survey;
 use crate::share_states::ShareStates;
 pub(crate) use accounts::{Accounts, Problem, Statement};
 pub(crate) use group::{AcknowledgementCounters, ShareGroup};
 use group_partition::SharedServices;
 pub(crate) use group_partition::{
-    Acknowledged, AcquireRequest, Acquired, GroupPartition, ObservedState, Records,
+    Acknowledged, AcquireRequest, Acquired, FailedJobsChange, GroupPartition, ObservedState, Records,
+    retriable, to_member_error,
 };
+pub(crate) use leases::Lease;
 use retry_delays::RetryDelays;
 use sessions::{GroupSessions, MemberSession};
 pub(crate) use sessions::{PartitionKey, ShareSession, Stage};
@@ -50,6 +54,7 @@ pub(crate) struct SharePartitions {
     timer: Arc<TimerQueue<TimerTarget>>,
     pub retry_delays: Arc<RetryDelays>,
     pub accounts: Accounts,
+    pub survey: Arc<Survey>,
     groups: Mutex<Groups>,
     pub acknowledgements: AcknowledgementCounters,
 }
@@ -60,6 +65,8 @@ enum TimerTarget {
     Partition(Weak<GroupPartition>),
     /// A group whose last session ended while writes were still pending.
     Group(Arc<str>),
+    /// A group whose lease may have ended.
+    Lease(Arc<str>),
 }
 
 /// Interval between attempts to close a group that has no sessions.
@@ -81,6 +88,10 @@ struct GroupEntry {
     group: Arc<ShareGroup>,
     sessions: GroupSessions,
     partitions: HashMap<PartitionKey, Arc<GroupPartition>>,
+    /// The time until which the group stays open without sessions. A timer clears it.
+    leased_until: Option<Instant>,
+    /// The time until which workers that are not members count as present.
+    attended_until: Option<Instant>,
 }
 
 /// The group, member and session that a request belongs to.
@@ -93,7 +104,12 @@ pub(crate) struct Membership {
 
 impl SharePartitions {
     #[must_use]
-    pub(crate) fn new(config: &Config, live: &Arc<LiveConfigs>, replicas: &Arc<ReplicaManager>) -> Self {
+    pub(crate) fn new(
+        config: &Config,
+        live: &Arc<LiveConfigs>,
+        replicas: &Arc<ReplicaManager>,
+        survey: Survey,
+    ) -> Self {
         let sessions_max = config.get_size(keys::GROUP_SHARE_MAX_SHARE_SESSIONS);
         Self {
             live: Arc::clone(live),
@@ -102,6 +118,7 @@ impl SharePartitions {
             timer: Arc::default(),
             retry_delays: Arc::default(),
             accounts: Accounts::default(),
+            survey: Arc::new(survey),
             groups: Mutex::default(),
             acknowledgements: AcknowledgementCounters::default(),
         }
@@ -123,10 +140,7 @@ impl SharePartitions {
             if groups.session_count >= self.sessions_max {
                 return Err(ErrorCode::ShareSessionLimitReached);
             }
-            let id: Arc<str> = Arc::from(group_id);
-            let group = ShareGroup::new(Arc::clone(&id), ShareSettings::of(&self.live, group_id));
-            let (sessions, partitions) = (GroupSessions::default(), HashMap::new());
-            groups.by_id.insert(id, GroupEntry { group: Arc::new(group), sessions, partitions });
+            groups.insert(&self.live, group_id);
         }
         let Some(known) = groups.by_id.get_mut(group_id) else {
             return Err(ErrorCode::UnknownServerError);
@@ -211,18 +225,14 @@ impl SharePartitions {
         if let Some(found) = self.open_partition(&group.id, (topic_id, index)) {
             return Ok(found);
         }
-        let topic = self.replicas.topic_by_id(topic_id).ok_or(ErrorCode::UnknownTopicId)?;
-        let partition = topic.partition(index).ok_or(ErrorCode::UnknownTopicOrPartition)?;
-        let (leader, leader_epoch) = partition.leader();
-        if leader != Some(self.node_id()) {
-            return Err(ErrorCode::NotLeaderOrFollower);
-        }
+        let (partition, leader_epoch) = self.led((topic_id, index))?;
         let host = SharedServices {
             states: Arc::clone(states),
             dead_letters: Arc::clone(dead_letters),
             reader: Arc::clone(reader),
             timer: Arc::clone(&self.timer),
             retry_delays: Arc::clone(&self.retry_delays),
+            survey: Arc::clone(&self.survey),
             runtime: Handle::current(),
         };
         let new = GroupPartition::new(Arc::clone(group), partition, leader_epoch, host, &self.accounts);
@@ -238,6 +248,23 @@ impl SharePartitions {
         drop(closed);
         new.spawn("share-partition-load", Arc::clone(&new).load());
         Ok(new)
+    }
+
+    /// Returns a partition with its leader epoch.
+    ///
+    /// # Errors
+    /// The topic or partition does not exist, or another broker leads it.
+    pub(crate) fn led(
+        &self,
+        (topic_id, index): PartitionKey,
+    ) -> Result<(Arc<Partition>, LeaderEpoch), ErrorCode> {
+        let topic = self.replicas.topic_by_id(topic_id).ok_or(ErrorCode::UnknownTopicId)?;
+        let partition = topic.partition(index).ok_or(ErrorCode::UnknownTopicOrPartition)?;
+        let (leader, leader_epoch) = partition.leader();
+        if leader != Some(self.node_id()) {
+            return Err(ErrorCode::NotLeaderOrFollower);
+        }
+        Ok((partition, leader_epoch))
     }
 
     /// Returns the group's share partition if it is already open.
@@ -293,6 +320,7 @@ impl SharePartitions {
                     partition.upgrade().into_iter().for_each(|it| it.expire(Instant::now()));
                 }
                 TimerTarget::Group(group_id) => self.close_if_empty(&group_id),
+                TimerTarget::Lease(group_id) => self.check_lease(group_id),
             }
         }
     }
@@ -328,6 +356,18 @@ impl SharePartitions {
 }
 
 impl Groups {
+    fn insert(&mut self, live: &LiveConfigs, group_id: &str) {
+        let id: Arc<str> = Arc::from(group_id);
+        let entry = GroupEntry {
+            group: Arc::new(ShareGroup::new(Arc::clone(&id), ShareSettings::of(live, group_id))),
+            sessions: GroupSessions::default(),
+            partitions: HashMap::new(),
+            leased_until: None,
+            attended_until: None,
+        };
+        self.by_id.insert(id, entry);
+    }
+
     fn end(
         &mut self,
         group_id: &str,
@@ -351,9 +391,12 @@ impl Groups {
         }
     }
 
-    /// Removes a group that has no sessions. If writes are still pending, keeps it and returns its id.
+    /// Removes a group that has neither sessions nor a lease. If writes are still pending, keeps it and returns its id.
     fn close_if_empty(&mut self, group_id: &str) -> Option<Arc<str>> {
-        let known = self.by_id.get_mut(group_id).filter(|known| known.sessions.is_empty())?;
+        let known = self
+            .by_id
+            .get_mut(group_id)
+            .filter(|known| known.sessions.is_empty() && known.leased_until.is_none())?;
         known.partitions.retain(|_, partition| !partition.close_if_idle());
         if !known.partitions.is_empty() {
             return Some(Arc::clone(&known.group.id));

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use config::Config;
-use coordinator::share::{SharePartitionKey, ShareState, StateSummary, WriteState};
+use coordinator::share::{FailedJobs, SharePartitionKey, ShareState, StateSummary, WriteState};
 use model::{ApiError, BrokerId, ErrorCode, LeaderEpoch, Offset};
 use node::controller_channel::ControllerChannel;
 use node::live_configs::LiveConfigs;
@@ -19,6 +19,7 @@ use protocol::messages::{
     read_share_group_state as read, read_share_group_state_summary as read_summary,
     write_share_group_state as write,
 };
+use protocol::tags::{self, Tag};
 use tokio::time::Instant;
 
 use crate::share_coordinator::ShareCoordinator;
@@ -77,7 +78,7 @@ impl ShareStates {
     }
 
     /// Reads the state for the partition's leader, and fences writes by earlier leaders. The epoch, start
-    /// offset and batches are always returned; the other fields only if this broker is the coordinator.
+    /// offset, batches and failed jobs are always returned; the other fields only if this broker is the coordinator.
     ///
     /// # Errors
     /// See [`Self::initialize`].
@@ -85,9 +86,11 @@ impl ShareStates {
         &self,
         key: &SharePartitionKey,
         leader_epoch: LeaderEpoch,
+        load_id: u64,
     ) -> Result<ShareState, ApiError> {
-        let (partition, unknown_tags) = (key.partition, UnknownTags::default());
-        let requested = read::PartitionData { partition, leader_epoch: leader_epoch.0, unknown_tags };
+        let unknown_tags = UnknownTags::of(tags::LOAD_ID, &load_id);
+        let requested =
+            read::PartitionData { partition: key.partition, leader_epoch: leader_epoch.0, unknown_tags };
         match self.ask::<read::ReadShareGroupStateRequest>(key, requested).await? {
             StateReply::State(state) => Ok(state),
             other => Err(unexpected_reply(&other)),
@@ -115,15 +118,36 @@ impl ShareStates {
     /// See [`Self::initialize`].
     pub(crate) async fn read_summary(&self, key: &SharePartitionKey) -> Result<StateSummary, ApiError> {
         summary_of(
-            self.ask::<read_summary::ReadShareGroupStateSummaryRequest>(key, summary_request(key)).await,
+            self.ask::<read_summary::ReadShareGroupStateSummaryRequest>(
+                key,
+                summary_request(key, tags::SHARE_PROGRESS),
+            )
+            .await,
         )
     }
 
     /// Like [`Self::read_summary`], but does not wait for an unavailable coordinator.
     pub(crate) async fn read_summary_once(&self, key: &SharePartitionKey) -> Result<StateSummary, ApiError> {
         summary_of(
-            self.attempt::<read_summary::ReadShareGroupStateSummaryRequest>(key, summary_request(key)).await,
+            self.attempt::<read_summary::ReadShareGroupStateSummaryRequest>(
+                key,
+                summary_request(key, tags::SHARE_PROGRESS),
+            )
+            .await,
         )
+    }
+
+    /// Reads the failed jobs without fencing any leader, and without waiting for an unavailable coordinator. Returns `None` if the
+    /// coordinator runs a release that does not store them.
+    pub(crate) async fn read_failed_once(
+        &self,
+        key: &SharePartitionKey,
+    ) -> Result<Option<Arc<FailedJobs>>, ApiError> {
+        let requested = summary_request(key, tags::FAILED_JOBS);
+        match self.attempt::<read_summary::ReadShareGroupStateSummaryRequest>(key, requested).await? {
+            StateReply::Failed(jobs) => Ok(Some(jobs)),
+            _ => Ok(None),
+        }
     }
 
     /// Retries while the coordinator moves, loads or waits for its replicas. A request may be executed twice,
@@ -183,16 +207,14 @@ impl ShareStates {
 
 fn unexpected_reply(reply: &StateReply) -> ApiError {
     tracing::error!(?reply, "internal error: unexpected share coordinator response");
-    ErrorCode::UnknownServerError.into()
+    ApiError::new(ErrorCode::UnknownServerError, "internal error: unexpected share coordinator response")
 }
 
-fn summary_request(key: &SharePartitionKey) -> read_summary::PartitionData {
+fn summary_request<T>(key: &SharePartitionKey, wanted: Tag<T>) -> read_summary::PartitionData {
+    let mut unknown_tags = UnknownTags::default();
+    unknown_tags.mark(wanted);
     // Kafka's coordinator also ignores the leader epoch here.
-    read_summary::PartitionData {
-        partition: key.partition,
-        leader_epoch: 0,
-        unknown_tags: UnknownTags::default(),
-    }
+    read_summary::PartitionData { partition: key.partition, leader_epoch: 0, unknown_tags }
 }
 
 fn summary_of(answer: Answer) -> Result<StateSummary, ApiError> {

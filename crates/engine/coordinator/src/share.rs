@@ -13,10 +13,14 @@
 //!
 //! Two epochs guard the state. The state epoch increases when the group coordinator reinitialises it, and the
 //! leader epoch when a new partition leader reads it. A request with a lower epoch is fenced.
+//!
+//! Ottla adds the [failed jobs](FailedJobs), in tagged fields that Kafka ignores.
 
 mod batches;
 mod config;
+mod failed;
 mod initialize;
+mod offset_ranges;
 mod read;
 mod records;
 mod request;
@@ -28,7 +32,9 @@ mod write;
 
 pub use batches::{DeliveryState, StateBatch, combine};
 pub use config::{ShareConfig, ShareHost};
-pub use request::{SharePartitionKey, ShareRequest, ShareResponse, StateSummary, WriteState};
+pub use failed::{Edit, EditKind, Edits, FAILED_RANGES_MAX, FailedJobs, Failure, FailureCause, Redriven};
+pub use offset_ranges::{ALL_OFFSETS, OffsetRanges};
+pub use request::{Progress, SharePartitionKey, ShareRequest, ShareResponse, StateSummary, WriteState};
 pub use share_shard::ShareShard;
 pub use state::ShareState;
 

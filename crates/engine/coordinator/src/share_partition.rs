@@ -18,6 +18,9 @@
 //! acknowledgement takes effect once the share coordinator has written it. Until then the record is settling,
 //! and it returns to its member if the write fails.
 //!
+//! A write also records the failed jobs, which a [redrive](SharePartition::redrive) makes available again. If a write with such
+//! [edits](StateWrite::edits) fails, the caller must load the state again: a later write could move the start offset past a failed job.
+//!
 //! The caller asks where to read ([`next_read`](SharePartition::next_read)), reads the log
 //! there, and gives the member the records that [`acquire`](SharePartition::acquire) returns.
 //!
@@ -27,11 +30,14 @@
 mod acknowledge;
 mod acquire;
 mod ages;
+mod changes;
 mod config;
 mod effect;
 mod expire;
 mod key_order;
 mod outcome;
+mod receipts;
+mod redrive;
 mod retry_delay;
 mod run;
 mod status;
@@ -47,9 +53,13 @@ use crate::share::{DeliveryState, StateBatch, combine};
 
 pub use acknowledge::{AcknowledgeBatch, AcknowledgeType};
 pub use acquire::{AcquireMode, AcquireOptions, AcquiredRecords, Fetched, FetchedBatch};
+use changes::Changes;
 pub use config::{RetryDelay, SharePartitionConfig};
 pub use effect::{ArchiveCause, DeadLetter, Effect, StateWrite};
 pub use outcome::{Fate, Outcome, Tally};
+use receipts::RecentClaims;
+pub use receipts::{Claim, ClaimStatus, holder_id};
+use redrive::Redrive;
 pub use retry_delay::DelayedRecords;
 use run::{Run, State};
 pub use status::{Blockage, WindowStatus};
@@ -65,6 +75,8 @@ pub struct SharePartition {
     deadline: Option<Instant>,
     /// The outcomes that the caller has not [taken](Self::take_outcomes) yet.
     outcomes: Vec<Outcome>,
+    redrive: Redrive,
+    recent_claims: RecentClaims,
 }
 
 impl SharePartition {
@@ -101,7 +113,16 @@ impl SharePartition {
             window.extend(end, run);
         }
         window.advance();
-        (Self { config, window, next_write: 0, deadline: None, outcomes: Vec::new() }, effects)
+        let partition = Self {
+            config,
+            window,
+            next_write: 0,
+            deadline: None,
+            outcomes: Vec::new(),
+            redrive: Redrive::default(),
+            recent_claims: RecentClaims::default(),
+        };
+        (partition, effects)
     }
 
     /// Applies changed group settings. Held locks keep their deadlines; pending retries are capped at the new delay.
@@ -136,9 +157,14 @@ impl SharePartition {
         self.window.end() - self.window.start()
     }
 
+    /// Returns whether the window's limit counts only the unfinished records, so that it can span any number of finished ones.
+    fn is_sparse(&self) -> bool {
+        self.config.is_extended() || self.redrive.is_running()
+    }
+
     /// Returns by how many records the window may grow. It is negative if a whole batch has exceeded the limit.
     fn room(&self) -> i64 {
-        let occupied = if self.config.is_extended() { self.window.unfinished() } else { self.in_flight() };
+        let occupied = if self.is_sparse() { self.window.unfinished() } else { self.in_flight() };
         self.config.record_locks_max - occupied
     }
 
@@ -160,7 +186,8 @@ impl SharePartition {
     pub fn log_start_moved(&mut self, log_start_offset: Offset) {
         self.record_deletion(log_start_offset.0);
         self.window.drop_before(log_start_offset.0);
-        self.window.advance();
+        self.redrive.log_start_moved(log_start_offset.0);
+        self.advance();
     }
 
     /// Returns when [`Self::expire`] must next be called. May be early, never late.
@@ -173,15 +200,15 @@ impl SharePartition {
         self.deadline = Some(self.deadline.map_or(at, |deadline| deadline.min(at)));
     }
 
-    /// Returns the effect that persists `batches`, or `None` if there are none.
-    fn persist(&mut self, batches: Vec<StateBatch>) -> Option<Effect> {
-        (!batches.is_empty()).then(|| Effect::Persist(self.write_of(batches)))
+    /// Returns the effect that persists `changes`, or `None` if there are none.
+    fn persist(&mut self, changes: Changes) -> Option<Effect> {
+        (!changes.is_empty()).then(|| Effect::Persist(self.write_of(changes)))
     }
 
     /// Returns a write of only the start offset and the number of completed records, from which the group's lag is computed. It is for
     /// offsets that were skipped while no record was acquired, so that no acknowledgement will store them.
     pub fn progress(&mut self) -> StateWrite {
-        self.write_of(Vec::new())
+        self.write_of(Changes::default())
     }
 
     /// Rewrites the finished batches so that they merge in the share coordinator, which would otherwise keep one for each change of
@@ -204,18 +231,24 @@ impl SharePartition {
         combine(widened, Offset::ZERO)
     }
 
-    fn write_of(&mut self, mut batches: Vec<StateBatch>) -> StateWrite {
-        if self.config.is_extended() && self.in_flight() > self.config.record_locks_max {
+    fn write_of(&mut self, changes: Changes) -> StateWrite {
+        let Changes { mut batches, redriven, mut edits, receipts } = changes;
+        let (start, complete) = self.stored_position();
+        if self.is_sparse() && self.window.end() - start > self.config.record_locks_max {
             batches = self.merge_finished(batches);
         }
+        self.add_redrive_edits(&mut edits);
         let id = self.next_write;
         self.next_write += 1;
         StateWrite {
             id,
-            start_offset: self.start_offset(),
+            start_offset: Offset(start),
             // Saturates: a gap left by compaction counts as complete, and can span any number of offsets.
-            delivery_complete_count: i32::try_from(self.window.complete()).unwrap_or(i32::MAX),
+            delivery_complete_count: i32::try_from(complete).unwrap_or(i32::MAX),
             batches,
+            edits,
+            redriven,
+            receipts,
         }
     }
 

@@ -45,7 +45,7 @@ impl<'a> Sampler<'a> {
             id: id.to_string(),
             time_ms: self.now.monotonic.ms_since(Monotonic::default()),
             is_share: group.group_type == "share",
-            has_members: group.members > 0,
+            has_members: group.members > 0 || group.is_attended,
             members: group.owners.iter().map(member).collect(),
             membership,
             committed_ms_ago: group.committed_at.map(|time| self.now.wall.0.saturating_sub(time.0).max(0)),
@@ -117,6 +117,7 @@ impl<'a> Sampler<'a> {
             name: name.to_string(),
             id: BuildHasherDefault::<DefaultHasher>::new().hash_one(topic.id),
             is_subscribed: group.members == 0
+                || group.is_attended
                 || group.subscribed.as_ref().is_none_or(|topics| topics.contains(name)),
             retention_ms: Some(config.retention_ms).filter(|ms| deletes && *ms >= 0),
             retention_bytes: Some(config.retention_bytes).filter(|bytes| deletes && *bytes >= 0),

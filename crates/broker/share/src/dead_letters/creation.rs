@@ -72,12 +72,20 @@ impl TopicCreator {
         let image = self.live.image();
         let name = QueueRules::new(&self.live, &image).queue_of(group_id)?.topic;
         let wanted = self.new_topic(&image, name);
-        let created = match shards::create(&self.controller, wanted.clone()).await {
-            Err(error) if error.code == ErrorCode::PolicyViolation => {
-                shards::create(&self.controller, wanted.fitted_to_rules(&image)).await
+        let fitted = wanted.clone().fitted_to_rules(&image);
+        let mut limited = fitted.clone();
+        limited
+            .configs
+            .retain(|(key, _)| ![topic::RETENTION_MS, topic::RETENTION_BYTES].contains(&key.as_str()));
+        limited.derived.retain(|key| limited.configs.iter().any(|(name, _)| name == key));
+        // A tenant's rules can limit the partitions, the replicas and the retention.
+        let mut created = Ok(());
+        for topic in [wanted, fitted, limited] {
+            created = shards::create(&self.controller, topic).await;
+            if !created.as_ref().is_err_and(|error| error.code == ErrorCode::PolicyViolation) {
+                break;
             }
-            created => created,
-        };
+        }
         created.map_err(|error| Misconfiguration::NotCreated {
             topic: name.to_owned(),
             cause: error.to_string(),
@@ -91,6 +99,9 @@ impl TopicCreator {
         let configs = vec![
             set(topic::ERRORS_DEADLETTERQUEUE_GROUP_ENABLE, "true"),
             set(topic::MESSAGE_TIMESTAMP_TYPE, "CreateTime"),
+            // A letter can be the only copy of its job.
+            set(topic::RETENTION_MS, "-1"),
+            set(topic::RETENTION_BYTES, "-1"),
         ];
         let config = &self.live.config;
         let wanted = config.get_short(keys::SHARE_COORDINATOR_STATE_TOPIC_REPLICATION_FACTOR);

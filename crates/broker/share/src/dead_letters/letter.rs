@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use coordinator::share_partition::{ArchiveCause, DeadLetter};
-use model::{BatchBuilder, Millis, Offset, TopicPartition};
+use model::{BatchBuilder, Millis, Offset, TopicPartition, Uuid};
 
 use super::source::{Content, Contents};
 
@@ -11,10 +11,12 @@ const RECORD_OVERHEAD: usize = 64;
 
 /// Dead letters for records of one partition.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Letters<'a> {
-    pub(super) group_id: &'a str,
-    pub(super) source: &'a TopicPartition,
-    pub(super) dead_letter: &'a DeadLetter,
+pub(crate) struct Letters<'a> {
+    pub group_id: &'a str,
+    pub source: &'a TopicPartition,
+    /// The id of the source topic, if the records are among the stored failed jobs. A redrive writes other letters to the topic again.
+    pub listed_in: Option<Uuid>,
+    pub dead_letter: &'a DeadLetter,
 }
 
 impl Letters<'_> {
@@ -54,20 +56,22 @@ impl Letters<'_> {
         (builder.build(), offset)
     }
 
-    fn headers(&self, offset: Offset) -> [(&'static str, String); 6] {
+    fn headers(&self, offset: Offset) -> Vec<(&'static str, String)> {
         let reason = match self.dead_letter.cause {
             ArchiveCause::Rejected => "Offset rejected by client.",
             ArchiveCause::DeliveryCountExceeded => "Offset delivery count exceeded the threshold.",
             ArchiveCause::Expired => "Record exceeded the maximum age.",
         };
-        [
+        let listed_in = self.listed_in.map(|topic_id| ("__dlq.ottla.topic.id", topic_id.to_string()));
+        let kafka_headers = [
             ("__dlq.errors.topic", self.source.topic.to_string()),
             ("__dlq.errors.partition", self.source.partition.to_string()),
             ("__dlq.errors.offset", offset.0.to_string()),
             ("__dlq.errors.group", self.group_id.to_owned()),
             ("__dlq.errors.delivery.count", self.dead_letter.delivery_count.to_string()),
             ("__dlq.errors.message", reason.to_owned()),
-        ]
+        ];
+        listed_in.into_iter().chain(kafka_headers).collect()
     }
 }
 
@@ -86,7 +90,7 @@ mod tests {
             delivery_count: 2,
             cause: ArchiveCause::Rejected,
         };
-        let about = Letters { group_id: "g", source: &source, dead_letter: &dead_letter };
+        let about = Letters { group_id: "g", source: &source, listed_in: None, dead_letter: &dead_letter };
         let (batch, end) = about.batch(Offset(5), contents, bytes_max, Millis(1));
         assert!(batch.len() <= bytes_max);
         let (header, _) = Batches::new(&batch).next().unwrap().unwrap();

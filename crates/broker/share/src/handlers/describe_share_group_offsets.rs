@@ -2,7 +2,7 @@
 //! partitions.
 //!
 //! Version 1 (KIP-1226) adds the lag: the number of records whose delivery is not complete, and that the log still has. A partition
-//! without state has start offset −1 and no error.
+//! without state has start offset −1 and no error. On request, each partition also has the offset of its oldest unfinished job.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::{Range, RangeInclusive};
@@ -12,16 +12,16 @@ use futures_util::{StreamExt, stream};
 use groups::replies;
 use model::{ErrorCode, Offset, TopicPartition, Uuid};
 use node::responses::entries::{Repeats, is_group_id_affordable};
-use protocol::Str;
 use protocol::messages::describe_share_group_offsets::{
     DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsRequestGroup,
     DescribeShareGroupOffsetsResponse, DescribeShareGroupOffsetsResponseGroup,
     DescribeShareGroupOffsetsResponsePartition, DescribeShareGroupOffsetsResponseTopic,
 };
+use protocol::{Str, tags};
 use security::acl::ResourceType;
 
 use crate::Context;
-use crate::positions::position;
+use crate::positions::{first_unfinished, position};
 
 pub(super) const VERSIONS: RangeInclusive<i16> = 0..=1;
 
@@ -39,13 +39,14 @@ pub(super) async fn handle(
     let mut listed = Repeats::default();
     request.groups.retain(|group| group.topics.is_some() || listed.admit(group.group_id.clone()));
     let is_served = replies::serves_share_groups(&context);
+    let wants_oldest = request.unknown_tags.has(tags::FIRST_UNFINISHED);
     let groups = request.groups.into_iter().map(|group| {
         let context = context.clone();
         async move {
             if !is_served {
                 failed(group.group_id, ErrorCode::UnsupportedVersion)
             } else if context.may(ResourceType::Group, &group.group_id) {
-                describe(&context, group).await
+                describe(&context, group, wants_oldest).await
             } else {
                 failed(group.group_id, ErrorCode::GroupAuthorizationFailed)
             }
@@ -58,6 +59,7 @@ pub(super) async fn handle(
 async fn describe(
     context: &Context,
     group: DescribeShareGroupOffsetsRequestGroup,
+    wants_oldest: bool,
 ) -> DescribeShareGroupOffsetsResponseGroup {
     let requested = group.topics.iter().flatten().map(|topic| topic.partitions.len()).sum();
     if !is_group_id_affordable(&group.group_id, requested) {
@@ -117,7 +119,12 @@ async fn describe(
                 ..DescribeShareGroupOffsetsResponseTopic::default()
             });
         let log = logs.get(&TopicPartition { topic, partition }).cloned();
-        topic_entry.partitions.push(described_partition(partition, summary.ok(), log));
+        let summary = summary.ok();
+        let mut entry = described_partition(partition, summary, log);
+        if let Some(oldest) = summary.as_ref().and_then(first_unfinished).filter(|_| wants_oldest) {
+            entry.unknown_tags.set(tags::FIRST_UNFINISHED, &oldest);
+        }
+        topic_entry.partitions.push(entry);
     }
     let topics = described.into_values().chain(topics).collect();
     DescribeShareGroupOffsetsResponseGroup {

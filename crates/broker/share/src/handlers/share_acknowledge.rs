@@ -3,17 +3,19 @@
 //! Version 2 (KIP-1222) can renew acquisition locks. Responds once the share coordinator has written the
 //! acknowledgements. The final epoch ends the session and releases the member's remaining records.
 
+mod receipts;
+
 use std::ops::RangeInclusive;
 
 use model::{ApiError, ErrorCode};
 use network::connection::Reply;
 use node::responses::endpoints;
 use node::responses::entries::is_group_id_affordable;
-use protocol::Decoder;
 use protocol::messages::share_acknowledge::{
     LeaderIdAndEpoch, NodeEndpoint, PartitionData, ShareAcknowledgeRequest, ShareAcknowledgeResponse,
     ShareAcknowledgeTopicResponse,
 };
+use protocol::{Decoder, tags};
 
 use super::share_members::{self, Acknowledgements, WireAcknowledgement};
 use crate::Context;
@@ -23,6 +25,9 @@ pub(super) const VERSIONS: RangeInclusive<i16> = 1..=2;
 
 pub(super) fn handle(context: Context, input: Decoder) -> protocol::wire::Result<Reply> {
     let request: ShareAcknowledgeRequest = context.decode(input)?;
+    if let Some(receipts) = request.unknown_tags.read(tags::RECEIPTS) {
+        return Ok(receipts::handle(context, request.group_id.as_ref(), receipts));
+    }
     let stage = Stage::of(request.share_session_epoch);
     let member = match begin(&context, &request, stage) {
         Ok(member) => member,

@@ -8,39 +8,42 @@
 //! - A request waits up to `max.wait.ms` for `min.bytes`, unless a partition has an error.
 //! - Record bytes are not touched here: the response refers to slices of segment files. Batches within a
 //!   slice that the member has not acquired are sent too, but are not listed as acquired.
+//! - A worker that is not a member has no session (`stateless.rs`).
 //!
 //! Response bytes count against the client's fetch quota.
 
 mod respond;
 mod scan;
+mod stateless;
 mod wait;
 
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 
-use coordinator::share_partition::{AcquireMode, AcquireOptions};
 use diagnosis::clients::truncate;
 use model::{ErrorCode, Uuid, clamp};
 use network::connection::Reply;
 use node::counters::waiting::Operation;
 use node::responses::entries::{UNKNOWN_PARTITIONS_MAX, is_group_id_affordable};
-use protocol::Decoder;
 use protocol::messages::share_fetch::{FetchTopic, ShareFetchRequest, ShareFetchResponse};
+use protocol::{Decoder, tags};
 use tokio::time::Instant;
 
 use super::share_members::{self, Acknowledgements, WireAcknowledgement};
 use crate::share_partitions::{Membership, PartitionKey, ShareSession, Stage};
 use respond::respond;
-use scan::PendingFetch;
+use scan::{PendingFetch, RECORD_LIMIT_MODE};
 
 use crate::Context;
 
 pub(super) const VERSIONS: RangeInclusive<i16> = 1..=2;
 const BATCH_OPTIMIZED_MODE: i8 = 0;
-const RECORD_LIMIT_MODE: i8 = 1;
 
 pub(super) fn handle(context: Context, input: Decoder) -> protocol::wire::Result<Reply> {
     let mut request: ShareFetchRequest = context.decode(input)?;
+    if request.unknown_tags.has(tags::STATELESS) {
+        return Ok(Reply::Exclusive(Box::pin(stateless::handle(context, request))));
+    }
     let stage = Stage::of(request.share_session_epoch);
     let topics = std::mem::take(&mut request.topics);
     let member = match begin(&context, &request, &topics, stage) {
@@ -175,14 +178,4 @@ fn acknowledge(
         }
     }
     acknowledgements
-}
-
-/// `group_max` is the group's limit on the records of one delivery.
-fn acquire_options(request: &ShareFetchRequest, group_max: Option<i32>) -> AcquireOptions {
-    let is_limited = request.share_acquire_mode == RECORD_LIMIT_MODE || group_max.is_some();
-    AcquireOptions {
-        mode: if is_limited { AcquireMode::RecordLimit } else { AcquireMode::BatchOptimized },
-        records_max: request.max_records.min(group_max.unwrap_or(i32::MAX)),
-        batch_size: request.batch_size,
-    }
 }

@@ -31,6 +31,15 @@ pub(super) fn ids<'a>(
         .ok_or(ErrorCode::InvalidRequest)
 }
 
+/// Validates and returns the group id of a worker that is not a member.
+pub(super) fn group_id<'a>(context: &Context, group_id: Option<&'a Str>) -> Result<&'a str, ErrorCode> {
+    if !replies::serves_share_groups(context) {
+        return Err(ErrorCode::UnsupportedVersion);
+    }
+    let is_valid = |id: &&str| !id.trim().is_empty() && i16::try_from(id.len()).is_ok();
+    group_id.map(|id| &**id).filter(is_valid).ok_or(ErrorCode::InvalidGroupId)
+}
+
 /// An acknowledgement batch as on the wire: first offset, last offset and types.
 pub(super) type WireAcknowledgement = (i64, i64, Vec<i8>);
 

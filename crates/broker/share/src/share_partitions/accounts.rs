@@ -8,9 +8,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use coordinator::share::SharePartitionKey;
-use coordinator::share_partition::{ArchiveCause, Blockage, Fate, Outcome, Tally};
+use coordinator::share_partition::{Blockage, Fate, Outcome, Tally};
 use diagnosis::jobs::{Counts, list_offsets};
 use metadata::MetadataDelta;
+use model::Uuid;
 use node::failures::RECENT;
 use parking_lot::Mutex;
 use tokio::time::Instant;
@@ -21,8 +22,6 @@ const ACCOUNTS_MAX: usize = 20_000;
 const UNUSED_MAX: Duration = Duration::from_secs(24 * 3_600);
 /// Ranges of discarded offsets that are remembered.
 const RANGES_MAX: usize = 8;
-/// How long a discard is reported.
-const DISCARD_REPORTED: Duration = Duration::from_secs(3_600);
 /// Locks keep expiring if that has recently happened on this many occasions. A worker that hangs once loses all its locks at one.
 const OCCASIONS_MIN: usize = 3;
 const OCCASION: Duration = Duration::from_secs(10);
@@ -46,8 +45,6 @@ pub(super) struct Entries {
     discarded: VecDeque<(i64, i64)>,
     /// The number of discarded records that the log has mentioned.
     logged: u64,
-    /// The time of the last discard that is a problem, its offset, and their number since a quiet hour.
-    last_discard: Option<(Instant, i64, u64)>,
     /// The latest occasions on which locks expired, and the client that held the last one.
     expiries: VecDeque<Instant>,
     late_worker: Arc<str>,
@@ -70,8 +67,15 @@ pub(crate) struct Statement {
 
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum Problem {
-    Discards { count: u64, last_offset: i64 },
-    LocksExpire { worker: Arc<str> },
+    /// From the durable state, and not from an account.
+    FailedJobs {
+        count: u64,
+        is_approximate: bool,
+        last_offset: i64,
+    },
+    LocksExpire {
+        worker: Arc<str>,
+    },
     WindowFull(Blockage),
 }
 
@@ -102,6 +106,13 @@ impl Accounts {
             let deleted: BTreeSet<_> = delta.topics_deleted.iter().map(|topic| topic.id).collect();
             self.0.lock().retain(|key, _| !deleted.contains(&key.topic_id));
         }
+    }
+
+    /// Drops a group's accounts for `topic_ids`. Returns whether it has none left.
+    pub(crate) fn forget(&self, group_id: &str, topic_ids: &BTreeSet<Uuid>) -> bool {
+        let mut accounts = self.0.lock();
+        accounts.retain(|key, _| &*key.group_id != group_id || !topic_ids.contains(&key.topic_id));
+        accounts.keys().all(|key| &*key.group_id != group_id)
     }
 
     /// Logs the discards since the last call, and drops the accounts that are unused.
@@ -152,15 +163,7 @@ impl Entries {
         self.tally.add(outcome);
         let offsets = &outcome.offsets;
         match &outcome.fate {
-            // A maximum age is meant to discard, and a dropped letter has its own finding.
-            Fate::Discarded(ArchiveCause::Expired) | Fate::LetterDropped(_) => self.add_discarded(offsets),
-            Fate::Discarded(_) => {
-                self.add_discarded(offsets);
-                let now = Instant::now();
-                let earlier = self.recent_discard(now).map_or(0, |(.., count)| count);
-                self.last_discard =
-                    Some((now, offsets.end - 1, earlier + offsets.end.abs_diff(offsets.start)));
-            }
+            Fate::Discarded(_) | Fate::LetterDropped(_) => self.add_discarded(offsets),
             Fate::TimedOut(member_id) => {
                 let now = Instant::now();
                 self.late_worker = worker_of(member_id);
@@ -197,13 +200,7 @@ impl Entries {
         });
     }
 
-    fn recent_discard(&self, now: Instant) -> Option<(Instant, i64, u64)> {
-        self.last_discard.filter(|(time, ..)| now - *time < DISCARD_REPORTED)
-    }
-
     fn problems(&self, now: Instant) -> Vec<Problem> {
-        let discards =
-            self.recent_discard(now).map(|(_, last_offset, count)| Problem::Discards { count, last_offset });
         let occasions = self.expiries.iter().filter(|time| now - **time < RECENT).count();
         let locks = (occasions >= OCCASIONS_MIN)
             .then(|| Problem::LocksExpire { worker: Arc::clone(&self.late_worker) });
@@ -211,6 +208,6 @@ impl Entries {
             .blocked
             .filter(|(_, since)| now - *since >= BLOCKED_MIN)
             .map(|(blockage, _)| Problem::WindowFull(blockage));
-        [discards, locks, window].into_iter().flatten().collect()
+        [locks, window].into_iter().flatten().collect()
     }
 }

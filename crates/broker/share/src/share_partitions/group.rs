@@ -4,7 +4,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use arc_swap::ArcSwap;
-use coordinator::share_partition::AcknowledgeBatch;
+use coordinator::share_partition::{AcknowledgeBatch, AcknowledgeType};
 use parking_lot::Mutex;
 use replication::counters::Counter;
 
@@ -44,10 +44,12 @@ impl AcknowledgementCounters {
         for batch in batches {
             let records = batch.last_offset.0.abs_diff(batch.first_offset.0) + 1;
             let each = if batch.types.len() == 1 { records } else { 1 };
-            for kind in &batch.types {
-                self.0.get(*kind as usize).into_iter().for_each(|counter| counter.add(each));
-            }
+            batch.types.iter().for_each(|kind| self.count(*kind, each));
         }
+    }
+
+    pub(crate) fn count(&self, kind: AcknowledgeType, records: u64) {
+        self.0.get(kind as usize).into_iter().for_each(|counter| counter.add(records));
     }
 
     /// Returns the counts with Kafka's names for the types.

@@ -13,11 +13,14 @@
 
 mod accounting;
 mod delivery;
+mod failures;
 mod fetching;
 mod loading;
 mod log_read;
+mod receipts;
 mod writing;
 
+use std::collections::BTreeSet;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
@@ -31,7 +34,7 @@ use replication::{Partition, Watch, Watching};
 use storage::fs::serving;
 use supervisor::Task;
 use tokio::runtime::Handle;
-use tokio::sync::{Notify, oneshot};
+use tokio::sync::{Notify, Semaphore, oneshot};
 use tokio::time::Instant;
 
 use super::TimerTarget;
@@ -41,9 +44,12 @@ use super::queue::Queue;
 use super::retry_delays::RetryDelays;
 use super::timer::TimerQueue;
 use crate::dead_letters::DeadLetters;
+use crate::failed_jobs::Survey;
 use crate::share_states::ShareStates;
+pub(crate) use failures::FailedJobsChange;
 pub(crate) use fetching::{AcquireRequest, Acquired, Records};
 use writing::Writes;
+pub(crate) use writing::to_member_error;
 
 /// Longest time for which an alarm is set. An alarm outlives its share partition, so those for long retry delays would pile up
 /// while workers reconnect.
@@ -58,6 +64,12 @@ pub(crate) struct GroupPartition {
     key: SharePartitionKey,
     /// Leader epoch in which this share partition was opened.
     leader_epoch: LeaderEpoch,
+    /// A random number that is not 0. The share coordinator takes edits of the failed jobs only from the latest load.
+    load_id: u64,
+    /// Notified when the state is no longer `Loading`.
+    loaded: Notify,
+    /// Held while the failed jobs are read and then changed.
+    changing_failures: Semaphore,
     host: SharedServices,
     account: Arc<Account>,
     queue: Arc<Queue>,
@@ -77,6 +89,7 @@ pub(super) struct SharedServices {
     pub(super) reader: Arc<PartitionReader>,
     pub(super) timer: Arc<TimerQueue<TimerTarget>>,
     pub(super) retry_delays: Arc<RetryDelays>,
+    pub(super) survey: Arc<Survey>,
     pub(super) runtime: Handle,
 }
 
@@ -92,6 +105,10 @@ enum State {
 struct Open {
     core: SharePartition,
     state_epoch: i32,
+    /// The id of the load before this one, or 0. `None` if the share coordinator's release stores neither that nor failed jobs.
+    previous_load_id: Option<u64>,
+    /// The first offsets of the loaded records that wait for their dead letters, and that failed under such a release.
+    unlisted_letters: BTreeSet<Offset>,
     writes: Writes,
     /// Number of record runs that are being written to the dead-letter queue.
     letters: u32,
@@ -149,6 +166,9 @@ impl GroupPartition {
             partition,
             key,
             leader_epoch,
+            load_id: rand::random::<u64>().max(1),
+            loaded: Notify::new(),
+            changing_failures: Semaphore::new(1),
             host,
             account,
             queue,
@@ -179,10 +199,14 @@ impl GroupPartition {
             }
             State::Closed(_) => return Acknowledged::Done(Err(not_leader_error())),
         };
-        let effects = match open.core.acknowledge(now, member_id, batches) {
-            Ok(effects) => effects,
-            Err(error) => return Acknowledged::Done(Err(error)),
-        };
+        match open.core.acknowledge(now, member_id, batches) {
+            Ok(effects) => self.apply_and_confirm(open, effects),
+            Err(error) => Acknowledged::Done(Err(error)),
+        }
+    }
+
+    /// Executes effects, of which at most one is a write, and returns that write's result.
+    fn apply_and_confirm(&self, open: &mut Open, effects: Vec<Effect>) -> Acknowledged {
         if !effects.iter().any(|effect| matches!(effect, Effect::Persist(_))) {
             self.apply_effects(open, effects, None);
             return Acknowledged::Done(Ok(()));
@@ -270,6 +294,7 @@ impl GroupPartition {
             }
         }
         *state = State::Closed(member_error);
+        self.loaded.notify_waiters();
     }
 
     #[must_use]
@@ -363,7 +388,11 @@ impl GroupPartition {
                 Effect::DeadLetter(dead_letter) => {
                     if let Some(this) = self.this.upgrade() {
                         open.letters += 1;
-                        self.spawn("dead-letter", async move { this.send_dead_letter(dead_letter).await });
+                        let is_listed = open.previous_load_id.is_some()
+                            && !open.unlisted_letters.remove(&dead_letter.first_offset);
+                        self.spawn("dead-letter", async move {
+                            this.send_dead_letter(dead_letter, is_listed).await
+                        });
                     }
                 }
                 Effect::Wake => replication::WatchCallback::on_change(&*self.queue),
@@ -392,4 +421,11 @@ impl GroupPartition {
 
 fn not_leader_error() -> ApiError {
     ApiError::new(ErrorCode::UnknownTopicOrPartition, "This server does not host this topic-partition.")
+}
+
+/// Returns the error of a closed share partition for a caller that is not a member, whose next request opens it again.
+pub(crate) fn retriable(member_error: Option<ErrorCode>) -> ErrorCode {
+    member_error
+        .filter(|code| *code != ErrorCode::UnknownServerError)
+        .unwrap_or(ErrorCode::CoordinatorNotAvailable)
 }

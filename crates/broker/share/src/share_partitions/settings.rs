@@ -19,6 +19,8 @@ pub(crate) struct ShareSettings {
     pub reset: OffsetReset,
     /// Whether the group's problems are kept out of the findings and alerts.
     pub is_muted: bool,
+    /// `ottla.share.failed.hold.ms`
+    pub failed_hold_ms: i64,
 }
 
 /// Where a group starts in a partition for which it has no state.
@@ -69,6 +71,7 @@ impl ShareSettings {
             },
             reset: OffsetReset::named(text(group_entity::SHARE_AUTO_OFFSET_RESET)),
             is_muted: settings.long(group_entity::OTTLA_GROUP_EXPECTED_DELAY_MS) < 0,
+            failed_hold_ms: settings.long(group_entity::OTTLA_SHARE_FAILED_HOLD_MS),
         }
     }
 }

@@ -2,8 +2,11 @@
 //! per-partition request and result (`partitions.rs`).
 
 use std::fmt::Debug;
+use std::sync::Arc;
 
-use coordinator::share::{SharePartitionKey, ShareRequest, ShareResponse, ShareState, StateSummary};
+use coordinator::share::{
+    FailedJobs, SharePartitionKey, ShareRequest, ShareResponse, ShareState, StateSummary,
+};
 use model::{ApiError, Uuid};
 use protocol::messages::{
     delete_share_group_state as delete, initialize_share_group_state as initialize,
@@ -20,6 +23,7 @@ pub(crate) enum StateReply {
     Done,
     State(ShareState),
     Summary(StateSummary),
+    Failed(Arc<FailedJobs>),
 }
 
 impl StateReply {
@@ -29,7 +33,8 @@ impl StateReply {
             ShareResponse::Done(done) => Some(done.map(|()| Self::Done)),
             ShareResponse::Read(state) => Some(state.map(Self::State)),
             ShareResponse::ReadSummary(summary) => Some(summary.map(Self::Summary)),
-            ShareResponse::RedundantOffset(_) => None,
+            ShareResponse::ReadFailed(jobs) => Some(Ok(Self::Failed(jobs))),
+            ShareResponse::ListFailed(_) | ShareResponse::RedundantOffset(_) => None,
         }
     }
 }

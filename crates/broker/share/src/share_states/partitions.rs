@@ -1,7 +1,10 @@
 //! Conversions of the per-partition requests and results of the five share state APIs.
 
+use std::sync::Arc;
+
 use coordinator::share::{
-    DeliveryState, SharePartitionKey, ShareRequest, ShareState, StateBatch, StateSummary, WriteState,
+    DeliveryState, Edits, FailedJobs, Progress, SharePartitionKey, ShareRequest, ShareState, StateBatch,
+    StateSummary, WriteState,
 };
 use model::{ApiError, ErrorCode, LeaderEpoch, Millis, Offset};
 use protocol::messages::{
@@ -9,7 +12,7 @@ use protocol::messages::{
     read_share_group_state as read, read_share_group_state_summary as read_summary,
     write_share_group_state as write,
 };
-use protocol::{Str, UnknownTags};
+use protocol::{Str, UnknownTags, tags};
 
 use super::api::{Answer, PartitionRequest, PartitionResponse, StateReply};
 
@@ -30,7 +33,8 @@ impl PartitionRequest for read::PartitionData {
     }
 
     fn request(self, key: SharePartitionKey) -> Result<ShareRequest, ApiError> {
-        Ok(ShareRequest::Read { key, leader_epoch: LeaderEpoch(self.leader_epoch) })
+        let load_id = self.unknown_tags.read(tags::LOAD_ID);
+        Ok(ShareRequest::Read { key, leader_epoch: LeaderEpoch(self.leader_epoch), load_id })
     }
 }
 
@@ -44,12 +48,14 @@ impl PartitionRequest for write::PartitionData {
             let range = (batch.first_offset, batch.last_offset);
             state_batch(range, batch.delivery_state, batch.delivery_count)
         });
+        let edits = self.unknown_tags.read(tags::FAILED_JOB_EDITS);
         let write = WriteState {
             state_epoch: self.state_epoch,
             leader_epoch: LeaderEpoch(self.leader_epoch),
             start_offset: offset(self.start_offset),
             delivery_complete_count: self.delivery_complete_count,
             batches: batches.collect::<Result<_, _>>()?,
+            edits: edits.map(|bytes| Edits::decode(&bytes).ok_or_else(malformed)).transpose()?,
         };
         Ok(ShareRequest::Write { key, write })
     }
@@ -71,7 +77,13 @@ impl PartitionRequest for read_summary::PartitionData {
     }
 
     fn request(self, key: SharePartitionKey) -> Result<ShareRequest, ApiError> {
-        Ok(ShareRequest::ReadSummary { key })
+        Ok(if self.unknown_tags.has(tags::FAILED_JOBS) {
+            ShareRequest::ReadFailed { key }
+        } else if self.unknown_tags.has(tags::SHARE_PROGRESS) {
+            ShareRequest::ReadProgress { key }
+        } else {
+            ShareRequest::ReadSummary { key }
+        })
     }
 }
 
@@ -91,7 +103,10 @@ pub(super) fn write_of(index: i32, write: &WriteState) -> write::PartitionData {
         start_offset: write.start_offset.unwrap_or(Offset::NONE).0,
         delivery_complete_count: write.delivery_complete_count,
         state_batches: write.batches.iter().map(batch).collect(),
-        unknown_tags: UnknownTags::default(),
+        unknown_tags: write
+            .edits
+            .as_ref()
+            .map_or_default(|edits| UnknownTags::of(tags::FAILED_JOB_EDITS, &edits.encode())),
     }
 }
 
@@ -138,6 +153,9 @@ impl PartitionResponse for read::PartitionResult {
             state_epoch: state.state_epoch,
             start_offset: state.start_offset.unwrap_or(Offset::NONE).0,
             state_batches: state.batches.iter().map(batch).collect(),
+            unknown_tags: Some(&*state.failed_jobs)
+                .filter(|jobs| jobs.load_id != 0)
+                .map_or_default(failed_jobs_tag),
             ..Self::default()
         }
     }
@@ -161,6 +179,7 @@ impl PartitionResponse for read::PartitionResult {
             start_offset: offset(self.start_offset),
             delivery_complete_count: -1,
             batches: batches.collect::<Result<_, _>>()?,
+            failed_jobs: failed_jobs(&self.unknown_tags)?.unwrap_or_default(),
             created_at: Millis(0),
             written_at: Millis(0),
         }))
@@ -176,8 +195,14 @@ impl PartitionResponse for read_summary::PartitionResult {
                 leader_epoch: summary.leader_epoch.0,
                 start_offset: summary.start_offset.unwrap_or(Offset::NONE).0,
                 delivery_complete_count: summary.delivery_complete_count,
+                unknown_tags: summary.progress.map_or_default(|it| {
+                    UnknownTags::of(tags::SHARE_PROGRESS, &(it.first_unfinished, (it.redriven, it.load_id)))
+                }),
                 ..Self::default()
             },
+            Ok(StateReply::Failed(jobs)) => {
+                Self { partition: index, unknown_tags: failed_jobs_tag(&jobs), ..Self::default() }
+            }
             other => {
                 let (error_code, error_message) = code_and_message(other.err());
                 Self { partition: index, error_code, error_message, ..Self::default() }
@@ -190,16 +215,38 @@ impl PartitionResponse for read_summary::PartitionResult {
     }
 
     fn answer(self) -> Answer {
-        match error(self.error_code, self.error_message) {
-            Some(error) => Err(error),
-            None => Ok(StateReply::Summary(StateSummary {
-                state_epoch: self.state_epoch,
-                leader_epoch: LeaderEpoch(self.leader_epoch),
-                start_offset: offset(self.start_offset),
-                delivery_complete_count: self.delivery_complete_count,
-            })),
+        if let Some(error) = error(self.error_code, self.error_message) {
+            return Err(error);
         }
+        if let Some(jobs) = failed_jobs(&self.unknown_tags)? {
+            return Ok(StateReply::Failed(jobs));
+        }
+        let progress = self.unknown_tags.read(tags::SHARE_PROGRESS);
+        Ok(StateReply::Summary(StateSummary {
+            state_epoch: self.state_epoch,
+            leader_epoch: LeaderEpoch(self.leader_epoch),
+            start_offset: offset(self.start_offset),
+            delivery_complete_count: self.delivery_complete_count,
+            progress: progress.map(|(first_unfinished, (redriven, load_id))| Progress {
+                first_unfinished,
+                redriven,
+                load_id,
+            }),
+        }))
     }
+}
+
+fn failed_jobs_tag(jobs: &FailedJobs) -> UnknownTags {
+    UnknownTags::of(tags::FAILED_JOBS, &jobs.encode())
+}
+
+fn failed_jobs(fields: &UnknownTags) -> Result<Option<Arc<FailedJobs>>, ApiError> {
+    let bytes = fields.read(tags::FAILED_JOBS);
+    bytes.map(|bytes| FailedJobs::decode(&bytes).map(Arc::new).ok_or_else(malformed)).transpose()
+}
+
+fn malformed() -> ApiError {
+    ApiError::new(ErrorCode::InvalidRequest, "The field with the failed jobs is malformed.")
 }
 
 fn state_batch((first, last): (i64, i64), state: i8, delivery_count: i16) -> Result<StateBatch, ApiError> {

@@ -142,8 +142,11 @@ async fn ask<Q: StateApi>(client: &PeerClient, group_id: &str, items: Vec<Partit
 
 #[cfg(test)]
 mod tests {
-    use coordinator::share::{DeliveryState, ShareRequest, StateBatch, StateSummary, WriteState};
-    use model::{LeaderEpoch, Offset};
+    use coordinator::share::{
+        DeliveryState, Edit, EditKind, Edits, FailureCause, ShareRequest, StateBatch, StateSummary,
+        WriteState,
+    };
+    use model::{LeaderEpoch, Millis, Offset};
     use protocol::RequestPrefix;
     use protocol::header::{encode_response_of, read_request_of};
     use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
@@ -173,6 +176,7 @@ mod tests {
                     leader_epoch: LeaderEpoch(index),
                     start_offset: None,
                     delivery_complete_count: -1,
+                    progress: None,
                 };
                 <Api as StateApi>::Result::of(index, Ok(StateReply::Summary(summary)))
             };
@@ -223,6 +227,12 @@ mod tests {
                 state: DeliveryState::Archiving,
                 delivery_count: 5,
             }],
+            edits: Some(Edits {
+                load_id: u64::MAX,
+                sequence: 1,
+                at: Millis(9),
+                list: vec![Edit { offsets: 11..13, kind: EditKind::Failed(FailureCause::DeliveryLimit) }],
+            }),
         };
         let key = key("g", 1, 7);
         assert_eq!(write_of(7, &write).request(key.clone()), Ok(ShareRequest::Write { key, write }));

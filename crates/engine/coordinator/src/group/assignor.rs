@@ -2,11 +2,12 @@
 //!
 //! The assignors are pure and first balance a group exactly as Apache Kafka's do. Where Kafka
 //! iterates over members and topics in hash map order, they iterate in id order. `uniform` and `simple` then spread each topic over the
-//! members (`spread.rs`).
+//! members (`spread.rs`). A share group then gives each partition a second reader (`standby.rs`).
 
 mod range;
 pub(super) mod simple;
 mod spread;
+pub(super) mod standby;
 mod uneven;
 mod uniform;
 

@@ -294,6 +294,8 @@ pub struct GroupSnapshot {
     /// The name used by ListGroups: `Stable`, `Empty`, …
     pub state: &'static str,
     pub members: usize,
+    /// Whether a share group has workers that are not members.
+    pub is_attended: bool,
     pub offsets: Vec<(Arc<str>, i32, Offset)>,
     /// The partitions of mirror topics in which the group has committed in this cluster.
     pub own_commits: Vec<(Arc<str>, i32)>,

@@ -20,6 +20,8 @@
 //! since which initialisation has been pending ([`live_group`]).
 //!
 //! Intentional differences from Kafka:
+//! - Each partition has two readers if two members subscribe to it.
+//! - Workers can take jobs without being members. The leaders that serve them report their attendance.
 //! - If some partitions cannot be initialised, the others are still assigned.
 //! - A partition starts according to `share.auto.offset.reset` even if the first attempt to initialise it was
 //!   lost. Kafka starts at offset 0 in that case.

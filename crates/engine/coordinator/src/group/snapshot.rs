@@ -41,6 +41,7 @@ impl GroupShard {
                 group_type: group.type_name(),
                 state,
                 members,
+                is_attended: matches!(group, Group::Share(group) if group.is_attended(now)),
                 offsets: self.offsets_of(group_id),
                 own_commits: self.own_commits(group_id),
                 committed_at,

@@ -1,6 +1,8 @@
 //! InitializeShareGroupState and DeleteShareGroupState, with which the group coordinator sets a share
 //! partition's start offset or deletes its state.
 
+use std::sync::Arc;
+
 use model::{ApiError, ErrorCode, LeaderEpoch, Offset};
 use timebase::Now;
 
@@ -27,6 +29,8 @@ impl ShareShard {
         if is_repeated && start_offset.is_none() {
             return Effect::ReplyWhenCommitted(ticket, ShareResponse::Done(Ok(())));
         }
+        let seek = self.partitions.get(key).zip(start_offset);
+        let failed_jobs = seek.map_or_default(|(known, offset)| known.state.failed_jobs.after_seek(offset.0));
         let state = ShareState {
             snapshot_epoch: self.partitions.get(key).map_or(0, |known| known.state.snapshot_epoch + 1),
             state_epoch,
@@ -34,6 +38,7 @@ impl ShareShard {
             start_offset,
             delivery_complete_count: if start_offset.is_some() { 0 } else { -1 },
             batches: Vec::new(),
+            failed_jobs: Arc::new(failed_jobs),
             created_at: now.wall,
             written_at: now.wall,
         };

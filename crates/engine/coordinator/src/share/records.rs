@@ -8,10 +8,10 @@ use std::sync::Arc;
 use model::{LeaderEpoch, Millis, Offset};
 use protocol::records::share::share_snapshot::{self, ShareSnapshotKey, ShareSnapshotValue};
 use protocol::records::share::share_update::{self, ShareUpdateKey, ShareUpdateValue};
-use protocol::{Message, Str};
+use protocol::{Message, Str, UnknownTags, tags};
 
 use super::state::Update;
-use super::{DeliveryState, SharePartitionKey, ShareState, StateBatch};
+use super::{DeliveryState, Edits, FailedJobs, SharePartitionKey, ShareState, StateBatch};
 use crate::record_codec::{encode, split_number};
 use crate::shard::CoordinatorRecord;
 
@@ -58,6 +58,7 @@ fn state(value: &ShareSnapshotValue) -> Option<ShareState> {
     let batches = value.state_batches.iter().map(|batch| {
         state_batch((batch.first_offset, batch.last_offset), batch.delivery_state, batch.delivery_count)
     });
+    let failed_jobs = value.unknown_tags.read(tags::FAILED_JOBS);
     Some(ShareState {
         snapshot_epoch: value.snapshot_epoch,
         state_epoch: value.state_epoch,
@@ -65,6 +66,7 @@ fn state(value: &ShareSnapshotValue) -> Option<ShareState> {
         start_offset: start_offset(value.start_offset),
         delivery_complete_count: value.delivery_complete_count,
         batches: batches.collect::<Option<_>>()?,
+        failed_jobs: Arc::new(failed_jobs.and_then(|bytes| FailedJobs::decode(&bytes)).unwrap_or_default()),
         created_at: Millis(value.create_timestamp),
         written_at: Millis(value.write_timestamp),
     })
@@ -80,6 +82,7 @@ fn update(value: &ShareUpdateValue) -> Option<Update> {
         start_offset: start_offset(value.start_offset),
         delivery_complete_count: value.delivery_complete_count,
         batches: batches.collect::<Option<_>>()?,
+        edits: value.unknown_tags.read(tags::FAILED_JOB_EDITS).and_then(|bytes| Edits::decode(&bytes)),
     })
 }
 
@@ -100,6 +103,7 @@ pub(super) fn snapshot(key: &SharePartitionKey, state: &ShareState) -> Coordinat
         delivery_count: batch.delivery_count,
         ..share_snapshot::StateBatch::default()
     });
+    let failed_jobs = Some(&*state.failed_jobs).filter(|jobs| **jobs != FailedJobs::default());
     let value = ShareSnapshotValue {
         snapshot_epoch: state.snapshot_epoch,
         state_epoch: state.state_epoch,
@@ -109,7 +113,7 @@ pub(super) fn snapshot(key: &SharePartitionKey, state: &ShareState) -> Coordinat
         create_timestamp: state.created_at.0,
         write_timestamp: state.written_at.0,
         state_batches: batches.collect(),
-        ..ShareSnapshotValue::default()
+        unknown_tags: failed_jobs.map_or_default(|jobs| UnknownTags::of(tags::FAILED_JOBS, &jobs.encode())),
     };
     CoordinatorRecord { value: Some(encode(0, &value, 0)), ..tombstone(key) }
 }
@@ -132,13 +136,14 @@ pub(super) fn update_record(key: &SharePartitionKey, update: &Update) -> Coordin
         delivery_count: batch.delivery_count,
         ..share_update::StateBatch::default()
     });
+    let edits = update.edits.as_ref().map(Edits::encode);
     let value = ShareUpdateValue {
         snapshot_epoch: update.snapshot_epoch,
         leader_epoch: update.leader_epoch.0,
         start_offset: update.start_offset.unwrap_or(Offset::NONE).0,
         delivery_complete_count: update.delivery_complete_count,
         state_batches: batches.collect(),
-        ..ShareUpdateValue::default()
+        unknown_tags: edits.map_or_default(|edits| UnknownTags::of(tags::FAILED_JOB_EDITS, &edits)),
     };
     let key = ShareUpdateKey {
         group_id: Str::from(&*key.group_id),

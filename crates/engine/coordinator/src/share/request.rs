@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use model::{ApiError, LeaderEpoch, Offset, Uuid};
 
-use super::{ShareState, StateBatch};
+use super::{Edits, FailedJobs, ShareState, StateBatch};
 
 /// A partition that a share group reads.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
@@ -52,13 +52,24 @@ pub enum ShareRequest {
         start_offset: Option<Offset>,
     },
     /// ReadShareGroupState, sent by the partition's new leader.
-    Read { key: SharePartitionKey, leader_epoch: LeaderEpoch },
+    Read {
+        key: SharePartitionKey,
+        leader_epoch: LeaderEpoch,
+        /// Without it, the response has no failed jobs.
+        load_id: Option<u64>,
+    },
     /// WriteShareGroupState
     Write { key: SharePartitionKey, write: WriteState },
     /// DeleteShareGroupState
     Delete { key: SharePartitionKey },
     /// ReadShareGroupStateSummary
     ReadSummary { key: SharePartitionKey },
+    /// Asks for the summary with its [`Progress`].
+    ReadProgress { key: SharePartitionKey },
+    /// Asks for the failed jobs of one share partition, without fencing its leader.
+    ReadFailed { key: SharePartitionKey },
+    /// Asks for the failed jobs of all share partitions that have any.
+    ListFailed,
     /// Removes the state of these deleted topics.
     TopicsDeleted(Vec<Uuid>),
     /// Asks for the offset up to which the log can be deleted.
@@ -74,6 +85,7 @@ pub struct WriteState {
     /// Number of records from the start offset on whose delivery is complete, or -1 if unknown.
     pub delivery_complete_count: i32,
     pub batches: Vec<StateBatch>,
+    pub edits: Option<Edits>,
 }
 
 #[derive(Clone, Debug, PartialEq)]
@@ -82,6 +94,8 @@ pub enum ShareResponse {
     Done(Result<(), ApiError>),
     Read(Result<ShareState, ApiError>),
     ReadSummary(Result<StateSummary, ApiError>),
+    ReadFailed(Arc<FailedJobs>),
+    ListFailed(Vec<(SharePartitionKey, Arc<FailedJobs>)>),
     /// `None` if nothing can be deleted.
     RedundantOffset(Option<Offset>),
 }
@@ -93,6 +107,19 @@ pub struct StateSummary {
     pub leader_epoch: LeaderEpoch,
     pub start_offset: Option<Offset>,
     pub delivery_complete_count: i32,
+    /// `None` unless it was asked for and the coordinator knows it.
+    pub progress: Option<Progress>,
+}
+
+/// Ottla's additions to the summary.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Progress {
+    /// The oldest unfinished job, which may be a redriven one. Meaningless without a start offset.
+    pub first_unfinished: Offset,
+    /// The number of redriven jobs that are not finished.
+    pub redriven: u64,
+    /// See [`FailedJobs::load_id`].
+    pub load_id: u64,
 }
 
 #[cfg(test)]

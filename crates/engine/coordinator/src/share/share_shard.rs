@@ -129,12 +129,19 @@ impl Shard for ShareShard {
             ShareRequest::Initialize { key, state_epoch, start_offset } => {
                 self.initialize(now, ticket, &key, state_epoch, start_offset)
             }
-            ShareRequest::Read { key, leader_epoch } => self.read(now, ticket, &key, leader_epoch),
+            ShareRequest::Read { key, leader_epoch, load_id } => {
+                self.read(now, ticket, &key, leader_epoch, load_id)
+            }
             ShareRequest::Write { key, write } => self.write(now, ticket, &key, &write),
             ShareRequest::Delete { key } => self.delete(ticket, &key),
             ShareRequest::ReadSummary { key } => {
                 Effect::ReplyWhenCommitted(ticket, ShareResponse::ReadSummary(self.read_summary(&key)))
             }
+            ShareRequest::ReadProgress { key } => {
+                Effect::ReplyWhenCommitted(ticket, ShareResponse::ReadSummary(self.read_progress(&key)))
+            }
+            ShareRequest::ReadFailed { key } => Effect::ReplyWhenCommitted(ticket, self.read_failed(&key)),
+            ShareRequest::ListFailed => Effect::ReplyWhenCommitted(ticket, self.list_failed()),
             ShareRequest::TopicsDeleted(topic_ids) => return self.topics_deleted(ticket, &topic_ids),
             ShareRequest::RedundantOffset => {
                 Effect::ReplyWhenCommitted(ticket, ShareResponse::RedundantOffset(self.redundant_offset()))
@@ -151,7 +158,7 @@ impl Shard for ShareShard {
             // its snapshot.
             Some(ShareRecord::Update(key, update)) => {
                 let Some(known) = self.partitions.get_mut(&key) else { return };
-                known.state = known.state.updated(&update);
+                known.state.apply(&update);
                 known.leader_epoch_max = known.leader_epoch_max.max(update.leader_epoch);
                 known.updates += 1;
             }

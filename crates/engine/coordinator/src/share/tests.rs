@@ -27,7 +27,7 @@ fn initialize(partition: i32, state_epoch: i32, start_offset: i64) -> ShareReque
 }
 
 fn read(partition: i32, leader_epoch: i32) -> ShareRequest {
-    ShareRequest::Read { key: key(partition), leader_epoch: LeaderEpoch(leader_epoch) }
+    ShareRequest::Read { key: key(partition), leader_epoch: LeaderEpoch(leader_epoch), load_id: None }
 }
 
 /// A write with the epochs that a share partition begins with.
@@ -38,6 +38,7 @@ fn write(partition: i32, start_offset: i64, batches: Vec<StateBatch>) -> ShareRe
         start_offset: Some(Offset(start_offset)),
         delivery_complete_count: 0,
         batches,
+        edits: None,
     };
     ShareRequest::Write { key: key(partition), write }
 }
@@ -48,7 +49,9 @@ fn error(response: ShareResponse) -> Option<ErrorCode> {
         ShareResponse::Done(done) => done.err(),
         ShareResponse::Read(read) => read.err(),
         ShareResponse::ReadSummary(summary) => summary.err(),
-        ShareResponse::RedundantOffset(_) => None,
+        ShareResponse::ReadFailed(_) | ShareResponse::ListFailed(_) | ShareResponse::RedundantOffset(_) => {
+            None
+        }
     };
     error.map(|error| error.code)
 }

@@ -1,14 +1,22 @@
 //! WriteShareGroupState: the partition's leader persists the delivery state of records.
 
 use std::cmp::Ordering;
+use std::sync::Arc;
 
 use model::{ApiError, ErrorCode, LeaderEpoch, Millis, Offset};
 use timebase::Now;
 
+use super::failed::FAILED_RANGES_MIN;
 use super::share_shard::{FENCED_LEADER_EPOCH, FENCED_STATE_EPOCH, ShareShard};
 use super::state::Update;
-use super::{ShareEffect, SharePartitionKey, ShareResponse, ShareState, WriteState, combine, records};
+use super::{
+    FAILED_RANGES_MAX, FailedJobs, ShareEffect, SharePartitionKey, ShareResponse, ShareState, WriteState,
+    combine, records,
+};
 use crate::shard::{CoordinatorRecord, Effect, Ticket};
+
+/// The ranges of failed jobs that a shard divides among those of its share partitions that have many.
+const SHARD_RANGES_MAX: usize = 4 * FAILED_RANGES_MAX;
 
 impl ShareShard {
     pub(super) fn write(
@@ -38,7 +46,8 @@ impl ShareShard {
         if known.leader_epoch_max > write.leader_epoch {
             return Err(ApiError::new(ErrorCode::FencedLeaderEpoch, FENCED_LEADER_EPOCH));
         }
-        if known.state_epoch_max > write.state_epoch {
+        let is_overtaken = write.edits.as_ref().is_some_and(|edits| !known.state.failed_jobs.accepts(edits));
+        if known.state_epoch_max > write.state_epoch || is_overtaken {
             return Err(ApiError::new(ErrorCode::FencedStateEpoch, FENCED_STATE_EPOCH));
         }
         self.check_exists(key)
@@ -61,28 +70,36 @@ impl ShareShard {
             Ordering::Equal => write.delivery_complete_count.max(current.delivery_complete_count),
             Ordering::Greater => write.delivery_complete_count,
         };
-        let from = start_offset.unwrap_or(Offset::ZERO);
-        if known.updates >= self.config.updates_per_snapshot {
-            let batches = current.batches.iter().chain(&write.batches).copied();
-            let state = ShareState {
-                snapshot_epoch: current.snapshot_epoch + 1,
-                state_epoch: current.state_epoch,
-                leader_epoch,
-                start_offset,
-                delivery_complete_count,
-                batches: combine(batches, from),
-                created_at: now,
-                written_at: now,
-            };
-            return records::snapshot(key, &state);
-        }
         let update = Update {
             snapshot_epoch: current.snapshot_epoch,
             leader_epoch,
             start_offset,
             delivery_complete_count,
-            batches: combine(write.batches.iter().copied(), from),
+            batches: combine(write.batches.iter().copied(), start_offset.unwrap_or(Offset::ZERO)),
+            edits: write.edits.clone(),
         };
-        records::update_record(key, &update)
+        let room = write.edits.as_ref().and_then(|_| self.exceeded_room(&current.failed_jobs));
+        if known.updates < self.config.updates_per_snapshot && room.is_none() {
+            return records::update_record(key, &update);
+        }
+        let snapshot_epoch = current.snapshot_epoch + 1;
+        let mut state = ShareState { snapshot_epoch, created_at: now, written_at: now, ..current.clone() };
+        state.apply(&update);
+        if let Some(room) = room {
+            // Leaves some room, so that few writes need a snapshot.
+            Arc::make_mut(&mut state.failed_jobs).shrink_to(room - room / 8);
+        }
+        records::snapshot(key, &state)
+    }
+
+    /// Returns the number of ranges that the failed jobs may have, if they have more.
+    fn exceeded_room(&self, jobs: &FailedJobs) -> Option<usize> {
+        let is_large = |jobs: &FailedJobs| jobs.failed.len() > FAILED_RANGES_MIN;
+        if !is_large(jobs) {
+            return None;
+        }
+        let large = self.partitions.values().filter(|known| is_large(&known.state.failed_jobs)).count();
+        let room = jobs.room(FAILED_RANGES_MAX.min(SHARD_RANGES_MAX / large.max(1)));
+        (jobs.failed.len() > room).then_some(room)
     }
 }

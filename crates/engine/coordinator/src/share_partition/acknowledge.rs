@@ -5,9 +5,9 @@ use std::ops::Range;
 use model::{ApiError, ErrorCode, Offset};
 use tokio::time::Instant;
 
+use super::changes::Changes;
 use super::run::{Run, Settled, State};
 use super::{ArchiveCause, Effect, SharePartition};
-use crate::share::StateBatch;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AcknowledgeBatch {
@@ -18,7 +18,7 @@ pub struct AcknowledgeBatch {
     pub types: Vec<AcknowledgeType>,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum AcknowledgeType {
     /// There is no record at this offset.
     Gap = 0,
@@ -64,7 +64,7 @@ impl SharePartition {
             }
             previous = batch.last_offset;
         }
-        let mut settled = Vec::new();
+        let mut settled = Changes::default();
         for batch in batches {
             for (range, kind) in batch.ranges(self.window.start()) {
                 if kind == AcknowledgeType::Renew {
@@ -82,7 +82,7 @@ impl SharePartition {
     pub fn release(&mut self, now: Instant, member_id: &str) -> Vec<Effect> {
         let held = self.window.runs().filter(|(_, run)| run.is_acquired_by(member_id));
         let held: Vec<i64> = held.map(|(first, _)| first).collect();
-        let mut settled = Vec::new();
+        let mut settled = Changes::default();
         for first in held {
             let Some(range) = self.window.run_at(first) else { continue };
             self.settle(range, &mut settled, |this, run| this.after_failure(now, run));
@@ -129,7 +129,7 @@ impl SharePartition {
         Ok(())
     }
 
-    fn renew(&mut self, now: Instant, range: Range<i64>) {
+    pub(super) fn renew(&mut self, now: Instant, range: Range<i64>) {
         let until = self.config.lock_deadline(now);
         self.window.change(range, |_, run| {
             if let State::Acquired(lock) = &mut run.state {
@@ -140,10 +140,10 @@ impl SharePartition {
     }
 
     /// Marks acquired records as settling. They change state when the next write succeeds.
-    fn settle(
+    pub(super) fn settle(
         &mut self,
         range: Range<i64>,
-        settled: &mut Vec<StateBatch>,
+        settled: &mut Changes,
         outcome: impl Fn(&Self, &Run) -> Settled,
     ) {
         let outcomes = self.window.within(range).map(|(range, run)| (range, outcome(self, run)));
@@ -152,12 +152,12 @@ impl SharePartition {
             self.window.change(range, |range, run| {
                 let State::Acquired(lock) = &run.state else { return };
                 run.state = State::Settling { write, lock: Some(lock.clone()), next };
-                add_batch(settled, &range, next, run.delivery_count);
+                settled.add(&range, run, next);
             });
         }
     }
 
-    fn outcome(&self, now: Instant, kind: AcknowledgeType, run: &Run) -> Settled {
+    pub(super) fn outcome(&self, now: Instant, kind: AcknowledgeType, run: &Run) -> Settled {
         match kind {
             AcknowledgeType::Accept => Settled::Acknowledged,
             AcknowledgeType::Reject => self.config.archived(ArchiveCause::Rejected),
@@ -173,30 +173,6 @@ impl SharePartition {
         } else {
             self.config.archived(ArchiveCause::DeliveryCountExceeded)
         }
-    }
-}
-
-/// Adds a range to the state batches, extending the last batch if it is adjacent and equal.
-pub(super) fn add_batch(
-    batches: &mut Vec<StateBatch>,
-    range: &Range<i64>,
-    settled: Settled,
-    delivery_count: i16,
-) {
-    let state = settled.into();
-    match batches.last_mut() {
-        Some(last)
-            if (last.last_offset.0 + 1, last.state, last.delivery_count)
-                == (range.start, state, delivery_count) =>
-        {
-            last.last_offset = Offset(range.end - 1);
-        }
-        _ => batches.push(StateBatch {
-            first_offset: Offset(range.start),
-            last_offset: Offset(range.end - 1),
-            state,
-            delivery_count,
-        }),
     }
 }
 

@@ -76,11 +76,12 @@ impl SharePartition {
     pub fn next_read(&self, now: Instant, records_max: i32) -> Option<Range<Offset>> {
         let mut busy = BlockedKeys::new(&self.config, &self.window);
         let (mut first, mut wanted) = (None, i64::from(records_max));
-        let (end, mut last_end) = (self.window.end(), 0);
+        let barrier = self.barrier();
+        let end = barrier.unwrap_or(self.window.end());
+        let mut last_end = 0;
         // Everything between the first and the last record is read and sent, and the window can span millions of finished ones.
-        let is_far = |from: i64, offset: i64| {
-            self.config.is_extended() && offset - from >= self.config.record_locks_max
-        };
+        let is_far =
+            |from: i64, offset: i64| self.is_sparse() && offset - from >= self.config.record_locks_max;
         for (range, run) in self.window.within(self.window.start()..end) {
             // A delayed record with an unknown key blocks every key, so its key is read although it is not due.
             let needs_key = self.config.is_ordered_by_key && run.needs_key();
@@ -102,7 +103,7 @@ impl SharePartition {
         if let Some(from) = first.filter(|from| is_far(*from, end)) {
             return Some(Offset(from)..Offset(last_end));
         }
-        let room = self.room().max(0);
+        let room = if barrier.is_some() { 0 } else { self.room().max(0) };
         if first.is_none() && room == 0 {
             return None;
         }
@@ -142,8 +143,10 @@ impl SharePartition {
             self.due_at(deadline);
         }
         self.window.forget_new(looked_at);
-        self.window.advance();
-        (acquired_ranges(&picks, fetched.batches, acquire_options), self.persist(expired))
+        self.advance();
+        let write =
+            self.persist(expired).or_else(|| picks.is_empty().then(|| self.redrive_progress()).flatten());
+        (acquired_ranges(&picks, fetched.batches, acquire_options), write)
     }
 
     /// Undoes [`Self::acquire`] for records that were never sent to the member, so that the delivery does not count.
@@ -221,7 +224,8 @@ impl SharePartition {
         batches: &[FetchedBatch],
     ) -> (Vec<Pick>, i64) {
         let (Some(first), Some(last)) = (batches.first(), batches.last()) else { return (Vec::new(), 0) };
-        let fetched = first.first_offset.0..(last.last_offset.0 + 1).min(self.window.end());
+        let end = self.barrier().unwrap_or(self.window.end());
+        let fetched = first.first_offset.0..(last.last_offset.0 + 1).min(end);
         let mut busy = BlockedKeys::new(&self.config, &self.window);
         let (mut picks, mut count) = (Vec::new(), 0);
         let records_max = i64::from(acquire_options.records_max);

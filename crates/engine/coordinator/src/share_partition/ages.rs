@@ -6,11 +6,10 @@
 use model::Offset;
 use tokio::time::Instant;
 
-use super::acknowledge::add_batch;
+use super::changes::Changes;
 use super::config::after;
 use super::run::State;
 use super::{ArchiveCause, Fetched, SharePartition};
-use crate::share::StateBatch;
 
 impl SharePartition {
     /// Returns whether the batches were read before the group got a setting that needs ages.
@@ -20,13 +19,14 @@ impl SharePartition {
     }
 
     /// Delays or expires the available records among the fetched ones. Returns the expired ones, which must go into the next write.
-    pub(super) fn apply_ages(&mut self, now: Instant, fetched: &Fetched<'_>) -> Vec<StateBatch> {
-        let mut expired = Vec::new();
+    pub(super) fn apply_ages(&mut self, now: Instant, fetched: &Fetched<'_>) -> Changes {
+        let mut expired = Changes::default();
         for batch in fetched.batches {
             let Some(ages) = &batch.ages_ms else { continue };
             let runs =
                 self.window.within(batch.first_offset.0..(batch.last_offset.0 + 1).min(self.window.end()));
-            let available = runs.filter(|(_, run)| matches!(run.state, State::Available { .. }));
+            let available =
+                runs.filter(|(_, run)| matches!(run.state, State::Available { .. }) && !run.is_redriven);
             let available: Vec<_> = available
                 .map(|(range, run)| (range, run.delivery_count == 0 && !run.has_delivery_delay))
                 .collect();
@@ -39,13 +39,7 @@ impl SharePartition {
     }
 
     /// Delays or expires the records of one available run. `is_new` says that they have been neither delayed nor delivered.
-    fn apply_to_run(
-        &mut self,
-        now: Instant,
-        ages: &[(Offset, i64)],
-        is_new: bool,
-        expired: &mut Vec<StateBatch>,
-    ) {
+    fn apply_to_run(&mut self, now: Instant, ages: &[(Offset, i64)], is_new: bool, expired: &mut Changes) {
         for (offset, age_ms) in ages {
             let next_offset = offset.0 + 1;
             let wait_ms = self.config.delivery_delay_ms.map_or(0, |delay| delay.saturating_sub(*age_ms));
@@ -53,7 +47,7 @@ impl SharePartition {
                 let next = self.config.archived(ArchiveCause::Expired);
                 self.window.change(offset.0..next_offset, |range, run| {
                     run.state = State::Settling { write: self.next_write, lock: None, next };
-                    add_batch(expired, &range, next, run.delivery_count);
+                    expired.add(&range, run, next);
                 });
             } else if is_new && wait_ms > 0 {
                 let due = after(now, wait_ms);

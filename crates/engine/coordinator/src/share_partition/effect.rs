@@ -2,7 +2,8 @@
 
 use model::Offset;
 
-use crate::share::{DeliveryState, StateBatch};
+use super::changes::Redeemed;
+use crate::share::{DeliveryState, Edit, StateBatch};
 
 /// An action. Effects must be executed in order.
 #[derive(Clone, Debug, PartialEq)]
@@ -27,6 +28,19 @@ pub struct StateWrite {
     pub delivery_complete_count: i32,
     /// In order, not overlapping.
     pub batches: Vec<StateBatch>,
+    /// The changes to the failed jobs.
+    pub edits: Vec<Edit>,
+    /// The redriven records that the write settles.
+    pub(super) redriven: Vec<StateBatch>,
+    pub(super) receipts: Vec<Redeemed>,
+}
+
+impl StateWrite {
+    /// Returns whether the write has only the start offset and the count, so that any later write supersedes it.
+    #[must_use]
+    pub fn is_progress(&self) -> bool {
+        self.batches.is_empty() && self.edits.is_empty()
+    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

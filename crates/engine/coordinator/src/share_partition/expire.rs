@@ -2,7 +2,7 @@
 
 use tokio::time::Instant;
 
-use super::acknowledge::add_batch;
+use super::changes::Changes;
 use super::run::{Settled, State};
 use super::{Effect, Fate, Outcome, SharePartition};
 
@@ -44,18 +44,18 @@ impl SharePartition {
         for range in due_again {
             self.window.change(range, |_, run| run.state = State::AVAILABLE);
         }
-        is_more_available |= self.config.is_extended() && !ended.is_empty();
-        let mut batches = Vec::new();
+        is_more_available |= self.is_sparse() && !ended.is_empty();
+        let mut changes = Changes::default();
         for (range, next) in ended {
             is_more_available |= next == Settled::Available { due: None };
             self.window.change(range, |range, run| {
-                add_batch(&mut batches, &range, next, run.delivery_count);
+                changes.add(&range, run, next);
                 run.become_state(next.into());
             });
         }
-        let mut effects: Vec<Effect> = self.persist(batches).into_iter().collect();
+        let mut effects: Vec<Effect> = self.persist(changes).into_iter().collect();
         let start = self.window.start();
-        self.window.advance();
+        self.advance();
         if is_more_available || self.window.start() > start {
             effects.push(Effect::Wake);
         }

@@ -14,6 +14,8 @@ pub(super) struct Run {
     pub(super) key: Key,
     /// Whether the delay before the first delivery has been set. A timestamp in the future would otherwise set it again and again.
     pub(super) has_delivery_delay: bool,
+    /// Whether the records had failed, and were made available again. They are neither delayed nor too old.
+    pub(super) is_redriven: bool,
 }
 
 #[derive(Clone, Debug, PartialEq)]
@@ -66,12 +68,22 @@ pub(super) enum Key {
 
 impl Run {
     /// Records with no known delivery.
-    pub(super) const NEW: Self =
-        Self { state: State::AVAILABLE, delivery_count: 0, key: Key::Unknown, has_delivery_delay: false };
+    pub(super) const NEW: Self = Self {
+        state: State::AVAILABLE,
+        delivery_count: 0,
+        key: Key::Unknown,
+        has_delivery_delay: false,
+        is_redriven: false,
+    };
 
     /// Completed records. The other fields are reset, so that adjacent runs merge.
-    pub(super) const DONE: Self =
-        Self { state: State::Done, delivery_count: 0, key: Key::Unknown, has_delivery_delay: false };
+    pub(super) const DONE: Self = Self {
+        state: State::Done,
+        delivery_count: 0,
+        key: Key::Unknown,
+        has_delivery_delay: false,
+        is_redriven: false,
+    };
 
     pub(super) fn become_state(&mut self, state: State) {
         if state == State::Done {

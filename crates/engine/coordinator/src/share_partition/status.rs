@@ -35,7 +35,11 @@ pub struct Blockage {
 impl SharePartition {
     #[must_use]
     pub fn status(&self, now: Instant) -> WindowStatus {
-        let mut status = WindowStatus { end: self.end_offset(), ..WindowStatus::default() };
+        let mut status = WindowStatus {
+            end: self.end_offset(),
+            waiting: self.redrive.waiting(),
+            ..WindowStatus::default()
+        };
         for (range, run) in self.window.within(self.window.start()..self.window.end()) {
             let is_delayed = matches!(run.state, State::Available { .. }) && !run.is_available(now);
             let count = match run.state {

@@ -128,6 +128,17 @@ impl Window {
         self.end = self.end.max(offset);
     }
 
+    /// Moves the start back to `offset`. The offsets that this adds are finished.
+    pub(super) fn rewind(&mut self, offset: i64) {
+        if offset < self.start {
+            if self.runs.first_key_value().is_some_and(|(_, run)| *run == Run::DONE) {
+                self.runs.pop_first();
+            }
+            self.runs.insert(offset, Run::DONE);
+            self.start = offset;
+        }
+    }
+
     /// Moves the start past completed records.
     pub(super) fn advance(&mut self) {
         let first_open = self.runs.iter().find(|(_, run)| run.state != State::Done);

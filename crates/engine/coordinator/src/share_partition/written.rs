@@ -3,6 +3,7 @@
 use model::Offset;
 use tokio::time::Instant;
 
+use super::changes::Changes;
 use super::run::{Settled, State};
 use super::{DeadLetter, Effect, Fate, Outcome, SharePartition, StateWrite};
 use crate::share::DeliveryState;
@@ -11,7 +12,10 @@ impl SharePartition {
     /// Applies the success or failure of a write to the share coordinator.
     pub fn written(&mut self, write: &StateWrite, is_written: bool) -> Vec<Effect> {
         let (mut dead_letters, mut deadline, mut is_more_available) = (Vec::new(), None, false);
-        for batch in &write.batches {
+        if is_written {
+            self.recent_claims.add(&write.receipts);
+        }
+        for batch in write.batches.iter().chain(&write.redriven) {
             let range = batch.first_offset.0..batch.last_offset.0 + 1;
             self.window.change(range, |offsets, run| {
                 let State::Settling { write: id, lock, next } = &run.state else { return };
@@ -55,9 +59,9 @@ impl SharePartition {
             self.due_at(deadline);
         }
         let start = self.window.start();
-        self.window.advance();
+        self.advance();
         // The window may have room, or the next record of a key may have become available.
-        let may_have_freed = is_written && self.config.is_extended() && !write.batches.is_empty();
+        let may_have_freed = is_written && self.is_sparse() && !write.is_progress();
         if is_more_available || may_have_freed || self.window.start() > start {
             dead_letters.push(Effect::Wake);
         }
@@ -76,10 +80,11 @@ impl SharePartition {
                 }
             });
         }
-        let mut effects: Vec<Effect> = self.persist(vec![dead_letter.archived()]).into_iter().collect();
+        let archived = Changes { batches: vec![dead_letter.archived()], ..Changes::default() };
+        let mut effects: Vec<Effect> = self.persist(archived).into_iter().collect();
         let start = self.window.start();
-        self.window.advance();
-        if self.config.is_extended() || self.window.start() > start {
+        self.advance();
+        if self.is_sparse() || self.window.start() > start {
             effects.push(Effect::Wake);
         }
         effects

@@ -8,14 +8,15 @@ use network::response::Response;
 use node::clock;
 use node::context::RequestContext;
 use node::responses::endpoints;
-use protocol::Records;
 use protocol::messages::share_fetch::{
     AcquiredRecords, LeaderIdAndEpoch, NodeEndpoint, PartitionData, ShareFetchResponse,
     ShareFetchableTopicResponse,
 };
+use protocol::queues::DeliveryId;
+use protocol::{Records, tags};
 use storage::log::LogSlice;
 
-use super::scan::{Found, PendingFetch};
+use super::scan::{Found, PendingFetch, Stateless};
 use crate::handlers::share_members;
 use crate::share_partitions::{Membership, PartitionKey};
 
@@ -28,7 +29,7 @@ pub(super) fn respond(
 ) -> Option<Response> {
     let mut partitions: BTreeMap<PartitionKey, (PartitionData, Option<LogSlice>)> = BTreeMap::new();
     for (key, found) in pending_fetch.found {
-        let built = partition_response(context, key, found);
+        let built = partition_response(context, key, found, pending_fetch.stateless);
         partitions.insert(key, built);
     }
     for (key, outcome) in acknowledged {
@@ -77,6 +78,7 @@ fn partition_response(
     context: &RequestContext,
     key: PartitionKey,
     found: Found,
+    stateless: Option<Stateless>,
 ) -> (PartitionData, Option<LogSlice>) {
     let mut data = nothing(key);
     match found {
@@ -88,7 +90,16 @@ fn partition_response(
             }
             (data, None)
         }
+        Found::Jobs => {
+            data.unknown_tags.mark(tags::HAS_JOBS);
+            (data, None)
+        }
         Found::Records(records) => {
+            if let Some(Stateless { holder, .. }) = stateless {
+                let delivery =
+                    DeliveryId { load_id: records.load_id, holder, expires_at: records.expires_at };
+                data.unknown_tags.set(tags::DELIVERY, &delivery);
+            }
             let acquired = records.delivery.confirm().into_iter().map(|records| AcquiredRecords {
                 first_offset: records.first_offset.0,
                 last_offset: records.last_offset.0,

@@ -2,18 +2,19 @@
 
 use std::sync::Arc;
 
-use coordinator::share_partition::AcquireOptions;
+use coordinator::share_partition::{AcquireMode, AcquireOptions};
 use model::{ErrorCode, clamp};
 use parking_lot::Mutex;
 use protocol::messages::share_fetch::ShareFetchRequest;
 use security::acl::ResourceType;
 use tokio::time::Instant;
 
-use super::acquire_options;
 use crate::Context;
 use crate::share_partitions::{
-    AcquireRequest, Acquired, GroupPartition, Membership, PartitionKey, Records, ShareSession,
+    AcquireRequest, Acquired, GroupPartition, Membership, PartitionKey, Records, ShareSession, retriable,
 };
+
+pub(super) const RECORD_LIMIT_MODE: i8 = 1;
 
 /// A share fetch in progress. The default value is a finished one.
 #[derive(Debug, Default)]
@@ -35,6 +36,15 @@ pub(super) struct PendingFetch {
     pub(super) is_cold: bool,
     /// Whether the deadline has passed, so that fewer than `bytes_min` bytes are acceptable.
     pub(super) is_last: bool,
+    /// `None` for a member.
+    pub(super) stateless: Option<Stateless>,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Stateless {
+    pub(super) holder: u64,
+    /// Whether the fetch only waits for jobs.
+    pub(super) is_probe: bool,
 }
 
 #[derive(Debug)]
@@ -48,6 +58,8 @@ struct Limits {
 #[derive(Debug)]
 pub(super) enum Found {
     Records(Records),
+    /// A probe has found jobs.
+    Jobs,
     Failed(ErrorCode),
 }
 
@@ -119,7 +131,8 @@ impl PendingFetch {
     /// Returns whether the response can be sent now. Errors that partitions had from the start do not end the
     /// wait, or the client would poll in a tight loop.
     pub(super) fn is_done(&self) -> bool {
-        !self.is_cold && (!self.limits.may_wait || self.is_last || self.has_result)
+        let has_failed = self.stateless.is_some() && self.partitions.is_empty();
+        !self.is_cold && (!self.limits.may_wait || self.is_last || self.has_result || has_failed)
     }
 
     /// Acquires the available records.
@@ -151,7 +164,16 @@ impl PendingFetch {
             let (member_id, needs_one_batch) = (&self.member_id, self.bytes == 0);
             let requested =
                 AcquireRequest { member_id, acquire_options, bytes_max: bytes_left, needs_one_batch };
-            match partition.acquire(now, &requested) {
+            let acquired = match self.stateless {
+                Some(Stateless { is_probe: true, .. }) => self.probe(now, key, &partition),
+                _ => partition.acquire(now, &requested),
+            };
+            let acquired = match acquired {
+                // No later fetch of a session would open it again.
+                Acquired::Closed(error) if self.stateless.is_some() => Acquired::Failed(retriable(error)),
+                other => other,
+            };
+            match acquired {
                 Acquired::Records(records) => {
                     self.records =
                         self.records.saturating_add(i32::try_from(records.count).unwrap_or(i32::MAX));
@@ -179,6 +201,20 @@ impl PendingFetch {
         self.next = 0;
     }
 
+    /// Checks for jobs, and leaves them to the fetches that wait behind this one.
+    fn probe(&mut self, now: Instant, key: PartitionKey, partition: &GroupPartition) -> Acquired {
+        partition.wake_next_fetch();
+        match partition.has_jobs(now) {
+            Ok(true) => {
+                self.found.push((key, Found::Jobs));
+                self.has_result = true;
+                Acquired::Nothing
+            }
+            Ok(false) => Acquired::Nothing,
+            Err(closed) => closed,
+        }
+    }
+
     /// Returns whether at least `bytes_min` bytes are available. A read that would block on the disk counts
     /// as enough.
     fn has_bytes_min(&self) -> bool {
@@ -199,5 +235,15 @@ impl PendingFetch {
         }
         self.partitions.iter().for_each(|(_, partition)| partition.wake_next_fetch());
         false
+    }
+}
+
+/// `group_max` is the group's limit on the records of one delivery.
+fn acquire_options(request: &ShareFetchRequest, group_max: Option<i32>) -> AcquireOptions {
+    let is_limited = request.share_acquire_mode == RECORD_LIMIT_MODE || group_max.is_some();
+    AcquireOptions {
+        mode: if is_limited { AcquireMode::RecordLimit } else { AcquireMode::BatchOptimized },
+        records_max: request.max_records.min(group_max.unwrap_or(i32::MAX)),
+        batch_size: request.batch_size,
     }
 }

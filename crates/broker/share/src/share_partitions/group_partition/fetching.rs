@@ -6,7 +6,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use coordinator::share_partition::{AcquireOptions, Fetched};
-use model::{ErrorCode, LeaderEpoch, Offset};
+use model::{ErrorCode, LeaderEpoch, Millis, Offset, clamp};
 use node::clock;
 use replication::{PartitionError, PartitionRead, ReadRequest};
 use storage::fs::serving::{self, try_nonblocking};
@@ -48,6 +48,9 @@ pub(crate) struct Records {
     pub slice: LogSlice,
     pub delivery: Delivery,
     pub count: i64,
+    pub load_id: u64,
+    /// The wall-clock time at which the locks expire.
+    pub expires_at: Millis,
 }
 
 impl GroupPartition {
@@ -82,6 +85,16 @@ impl GroupPartition {
         // There may be more records further on.
         replication::WatchCallback::on_change(&*self.queue);
         Acquired::Nothing
+    }
+
+    /// Returns whether a fetch would probably acquire records. Reads nothing.
+    ///
+    /// # Errors
+    /// The share partition is closed.
+    pub(crate) fn has_jobs(&self, now: Instant) -> Result<bool, Acquired> {
+        let Some(range) = self.next_read(now, 1)? else { return Ok(false) };
+        // An unknown end counts as records, so that a fetch reports the error.
+        Ok(range.start < self.seen().end)
     }
 
     /// Returns how much this partition counts towards a fetch's minimum size. Returns `None` if
@@ -181,7 +194,15 @@ impl GroupPartition {
         let slice = found.slice_of(&acquired);
         let count = acquired.iter().map(|records| records.last_offset.0 - records.first_offset.0 + 1).sum();
         let delivery = Delivery::new(self.this.clone(), Arc::clone(requested.member_id), acquired);
-        Some(Records { slice, delivery, count })
+        let left_ms =
+            self.group.settings().partition.record_lock_duration_ms - clamp::millis_i64(now.elapsed());
+        Some(Records {
+            slice,
+            delivery,
+            count,
+            load_id: self.load_id,
+            expires_at: Millis(clock::now().0 + left_ms),
+        })
     }
 
     /// Returns whether `offset` is below the log start offset, and if so advances the share partition to it.
@@ -191,7 +212,8 @@ impl GroupPartition {
             && let State::Open(open) = &mut *serving::lock(&self.state)
         {
             open.core.log_start_moved(*log_start_offset);
-            self.count_outcomes(open);
+            let write = open.core.redrive_progress();
+            self.apply_effects(open, Vec::from_iter(write), None);
             return true;
         }
         false

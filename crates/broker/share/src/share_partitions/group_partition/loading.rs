@@ -3,8 +3,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use coordinator::share::WriteState;
-use coordinator::share_partition::SharePartition;
+use coordinator::share::{DeliveryState, WriteState};
+use coordinator::share_partition::{Effect, SharePartition};
 use model::{ApiError, ErrorCode, LeaderEpoch, Offset};
 use network::file_work;
 use node::clock;
@@ -14,7 +14,7 @@ use storage::fs::serving;
 use tokio::time::Instant;
 
 use super::writing::{Writes, to_member_error};
-use super::{GroupPartition, Open, State};
+use super::{GroupPartition, Open, State, retriable};
 use crate::share_partitions::accounts::Entries;
 use crate::share_partitions::settings::OffsetReset;
 
@@ -23,8 +23,7 @@ const FLUSH_TIMEOUT: Duration = Duration::from_secs(1);
 
 impl GroupPartition {
     pub(in crate::share_partitions) async fn load(self: Arc<Self>) {
-        let loaded = self.read_state().await;
-        let (state_epoch, core, effects) = match loaded {
+        let (mut open, effects) = match self.read_state().await {
             Ok(loaded) => loaded,
             Err(error) => {
                 let (group, partition) = (&*self.group.id, self.partition.id());
@@ -36,8 +35,6 @@ impl GroupPartition {
         };
         let mut state = serving::lock(&self.state);
         if matches!(&*state, State::Loading) {
-            let mut open =
-                Box::new(Open { core, state_epoch, writes: Writes::default(), letters: 0, timer: None });
             let now = Instant::now();
             // The settings may have changed while the state was read.
             open.core.configure(now, self.config());
@@ -47,13 +44,46 @@ impl GroupPartition {
             *state = State::Open(open);
         }
         drop(state);
+        self.loaded.notify_waiters();
         self.queue.wake_all();
     }
 
-    async fn read_state(
-        &self,
-    ) -> Result<(i32, SharePartition, Vec<coordinator::share_partition::Effect>), ApiError> {
-        let state = self.host.states.read(&self.key, self.leader_epoch).await.map_err(to_member_error)?;
+    /// Waits until the state is loaded.
+    ///
+    /// # Errors
+    /// The share partition is closed. The error is retriable.
+    pub(crate) async fn until_loaded(&self) -> Result<(), ErrorCode> {
+        loop {
+            let loaded = self.loaded.notified();
+            match &*serving::lock(&self.state) {
+                State::Loading => {}
+                State::Open(_) => return Ok(()),
+                State::Closed(member_error) => return Err(retriable(*member_error)),
+            }
+            loaded.await;
+        }
+    }
+
+    /// Closes the share partition if the stored state is no longer the one that it has loaded.
+    pub(crate) async fn close_if_replaced(&self) {
+        let State::Open(_) = &*serving::lock(&self.state) else { return };
+        let Ok(stored) = self.host.states.read_summary_once(&self.key).await else { return };
+        let is_replaced = matches!(&*serving::lock(&self.state), State::Open(open) if open.state_epoch != stored.state_epoch);
+        if is_replaced
+            || stored.start_offset.is_none()
+            || stored.progress.is_some_and(|it| it.load_id != self.load_id)
+        {
+            self.close(Some(ErrorCode::NotLeaderOrFollower));
+        }
+    }
+
+    async fn read_state(&self) -> Result<(Box<Open>, Vec<Effect>), ApiError> {
+        let state = self
+            .host
+            .states
+            .read(&self.key, self.leader_epoch, self.load_id)
+            .await
+            .map_err(to_member_error)?;
         let start_offset = match state.start_offset {
             Some(start_offset) => start_offset,
             None => {
@@ -68,13 +98,28 @@ impl GroupPartition {
                     start_offset: Some(start_offset),
                     delivery_complete_count: 0,
                     batches: Vec::new(),
+                    edits: None,
                 };
                 self.host.states.write(&self.key, &write).await.map_err(to_member_error)?;
                 start_offset
             }
         };
-        let (core, effects) = SharePartition::load(self.config(), start_offset, &state.batches);
-        Ok((state.state_epoch, core, effects))
+        let jobs = &state.failed_jobs;
+        let (mut core, effects) = SharePartition::load(self.config(), start_offset, &state.batches);
+        core.restore_redriven(&jobs.redriven);
+        let letters = state.batches.iter().filter(|batch| batch.state == DeliveryState::Archiving);
+        let unlisted =
+            letters.filter(|batch| jobs.failed.count(batch.first_offset.0..batch.last_offset.0 + 1) == 0);
+        let open = Open {
+            core,
+            state_epoch: state.state_epoch,
+            previous_load_id: (jobs.load_id == self.load_id).then_some(jobs.previous_load_id),
+            unlisted_letters: unlisted.map(|batch| batch.first_offset).collect(),
+            writes: Writes::default(),
+            letters: 0,
+            timer: None,
+        };
+        Ok((Box::new(open), effects))
     }
 
     async fn first_offset(&self, reset: OffsetReset) -> Result<Offset, ApiError> {

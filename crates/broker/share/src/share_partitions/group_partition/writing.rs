@@ -3,13 +3,15 @@
 
 use std::sync::Arc;
 
-use coordinator::share::{WriteState, combine};
+use coordinator::share::{Edits, WriteState, combine};
 use coordinator::share_partition::{DeadLetter, StateWrite};
 use model::{ApiError, ErrorCode};
+use node::clock;
 use storage::fs::serving;
 use tokio::sync::oneshot;
 
 use super::{GroupPartition, Open, State};
+use crate::dead_letters::Letters;
 
 #[derive(Debug, Default)]
 pub(super) struct Writes {
@@ -17,6 +19,8 @@ pub(super) struct Writes {
     next: Vec<Queued>,
     /// Whether a task is writing. It checks `next` again afterwards.
     is_writing: bool,
+    /// The number of the last write with edits.
+    sequence: u64,
 }
 
 #[derive(Debug)]
@@ -39,7 +43,7 @@ impl GroupPartition {
         reply: Option<oneshot::Sender<Result<(), ApiError>>>,
     ) {
         // Any write supersedes one that has only the progress.
-        open.writes.next.pop_if(|last| last.write.batches.is_empty());
+        open.writes.next.pop_if(|last| last.write.is_progress());
         open.writes.next.push(Queued { write, reply });
         if !open.writes.is_writing
             && let Some(this) = self.this.upgrade()
@@ -56,11 +60,15 @@ impl GroupPartition {
                 let (group, partition) = (&*self.group.id, self.partition.id());
                 tracing::warn!(group, %partition, %error, "failed to write share group state");
             }
+            if let Some(edits) = &write.edits {
+                self.host.survey.edited(&self.key, edits, self.group.settings().failed_hold_ms);
+            }
             self.written(queued, &written);
-            if let Err(error) = written
-                && is_fenced(error.code)
-            {
-                self.close(Some(error.code));
+            match written {
+                Err(error) if is_fenced(error.code) => self.close(Some(error.code)),
+                // A later write could move the start offset past failed jobs that were not stored.
+                Err(_) if write.edits.is_some() => self.close(Some(ErrorCode::NotLeaderOrFollower)),
+                _ => {}
             }
         }
     }
@@ -74,6 +82,11 @@ impl GroupPartition {
             return None;
         };
         let batches = queued.iter().flat_map(|queued| &queued.write.batches).copied();
+        let list: Vec<_> = queued.iter().flat_map(|queued| &queued.write.edits).cloned().collect();
+        let edits = (!list.is_empty()).then(|| {
+            open.writes.sequence += 1;
+            Edits { load_id: self.load_id, sequence: open.writes.sequence, at: clock::now(), list }
+        });
         let write = WriteState {
             state_epoch: open.state_epoch,
             leader_epoch: self.leader_epoch,
@@ -83,6 +96,7 @@ impl GroupPartition {
                 [one] => one.write.batches.clone(),
                 _ => combine(batches, last.write.start_offset),
             },
+            edits,
         };
         Some((queued, write))
     }
@@ -103,12 +117,15 @@ impl GroupPartition {
     }
 
     /// Sends dead letters, then archives their records whether or not the letters were written.
-    pub(super) async fn send_dead_letter(&self, dead_letter: DeadLetter) {
-        let written_end = self
-            .host
-            .dead_letters
-            .send(&self.group.id, self.partition.id(), &dead_letter, &|| self.is_closed())
-            .await;
+    /// `is_listed` says whether the records are among the stored failed jobs.
+    pub(super) async fn send_dead_letter(&self, dead_letter: DeadLetter, is_listed: bool) {
+        let letters = Letters {
+            group_id: &self.group.id,
+            source: self.partition.id(),
+            listed_in: is_listed.then_some(self.key.topic_id),
+            dead_letter: &dead_letter,
+        };
+        let written_end = self.host.dead_letters.send(letters, &|| self.is_closed()).await;
         if let State::Open(open) = &mut *serving::lock(&self.state) {
             open.letters = open.letters.saturating_sub(1);
             let effects = open.core.dead_lettered(&dead_letter, written_end);
@@ -118,11 +135,12 @@ impl GroupPartition {
 }
 
 /// Maps a share coordinator's error to the one that the member receives.
-pub(super) fn to_member_error(error: ApiError) -> ApiError {
+pub(crate) fn to_member_error(error: ApiError) -> ApiError {
     let code = match error.code {
         ErrorCode::NotCoordinator
         | ErrorCode::CoordinatorNotAvailable
-        | ErrorCode::CoordinatorLoadInProgress => ErrorCode::CoordinatorNotAvailable,
+        | ErrorCode::CoordinatorLoadInProgress
+        | ErrorCode::NetworkException => ErrorCode::CoordinatorNotAvailable,
         ErrorCode::GroupIdNotFound | ErrorCode::UnknownTopicOrPartition => error.code,
         ErrorCode::FencedLeaderEpoch | ErrorCode::FencedStateEpoch => ErrorCode::NotLeaderOrFollower,
         _ => ErrorCode::UnknownServerError,

@@ -1,7 +1,7 @@
 //! Messages about share partition states between the shard and the server, which calls the share
 //! coordinators.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use model::{ApiError, Offset, Uuid};
@@ -52,6 +52,8 @@ pub enum ShareStatesRequest {
     Delete(Vec<Uuid>),
     /// The outcome of [`DeleteStates`]: the topics that have no state left.
     Deleted(Vec<Uuid>),
+    /// Workers that are not members take jobs of these topics. Creates the group, and asks for the states that it lacks.
+    Attend(BTreeSet<Arc<str>>),
     /// Lists the partitions that have a state.
     List,
 }

@@ -111,7 +111,7 @@ impl GroupShard {
     ) {
         let context = self.context(now, group_id);
         let draft = match request {
-            ShareStatesRequest::Alter(_) => self.share_or_new(group_id),
+            ShareStatesRequest::Alter(_) | ShareStatesRequest::Attend(_) => self.share_or_new(group_id),
             _ => self.share(group_id).map(|group| Draft::new(group.hard.clone())),
         };
         let (records, response) = match (draft, request) {
@@ -126,13 +126,18 @@ impl GroupShard {
             (Err(_), ShareStatesRequest::List) => {
                 (Vec::new(), ShareStatesResponse::Partitions(Default::default()))
             }
-            (Err(error), ShareStatesRequest::Alter(_)) => {
+            (Err(error), ShareStatesRequest::Alter(_) | ShareStatesRequest::Attend(_)) => {
                 (Vec::new(), ShareStatesResponse::Initialize(Err(error)))
             }
             (Err(error), ShareStatesRequest::Delete(_)) => {
                 (Vec::new(), ShareStatesResponse::Delete(Err(error)))
             }
         };
+        if let (ShareStatesRequest::Attend(_), Some(Group::Share(group))) =
+            (request, self.groups.get_mut(group_id))
+        {
+            group.attend(now);
+        }
         self.write_or_reply(now, records, (ticket, GroupResponse::ShareStates(response)), effects);
     }
 

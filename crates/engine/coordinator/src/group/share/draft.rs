@@ -10,7 +10,7 @@ use super::group::HardState;
 use super::member::{Current, MemberInfo};
 use super::record::Change;
 use super::states::States;
-use crate::group::assignor::{MemberSpec, Partitions, simple};
+use crate::group::assignor::{MemberSpec, Partitions, simple, standby};
 use crate::group::modern::metadata_hash::metadata_hash;
 use crate::group::modern::{Context, GroupEpoch};
 use crate::group::request::{InitializeStates, StateToInitialize};
@@ -95,7 +95,9 @@ impl Draft {
         let partitions = |topic_id: &Uuid| {
             initialized.initialized.get(topic_id).map_or_default(|of| of.partitions.clone())
         };
-        for (member_id, partitions) in simple::assign(&members, &partitions) {
+        let mut assigned = simple::assign(&members, &partitions);
+        standby::add_second_readers(&members, &mut assigned);
+        for (member_id, partitions) in assigned {
             if self.group.target.of(&member_id).is_none_or(|before| **before != partitions) {
                 self.put(&Change::Target(member_id, Some(Arc::new(partitions))));
             }
@@ -134,14 +136,21 @@ impl Draft {
     /// Requests initialisation of the subscribed partitions that have no state and no request pending. If
     /// `is_late`, pending requests have timed out and are repeated.
     pub(super) fn initialize(&mut self, context: &Context<'_>, is_late: bool) -> Option<InitializeStates> {
-        let image = &context.cluster.image;
-        let missing = self.group.states.missing(self.group.each_topic(), image, is_late);
+        let missing = self.group.states.missing(self.group.each_topic(), &context.cluster.image, is_late);
+        self.begin_to_initialize(context, &missing)
+    }
+
+    pub(super) fn begin_to_initialize(
+        &mut self,
+        context: &Context<'_>,
+        missing: &Partitions,
+    ) -> Option<InitializeStates> {
         if missing.is_empty() {
             return None;
         }
         let states = Arc::clone(&self.group.states);
-        self.put_states(|states| states.begin(&missing, image));
-        Some(self.to_initialize(&missing, |topic_id, partition| {
+        self.put_states(|states| states.begin(missing, &context.cluster.image));
+        Some(self.to_initialize(missing, |topic_id, partition| {
             states.is_growth(topic_id, partition).then_some(model::Offset::ZERO)
         }))
     }

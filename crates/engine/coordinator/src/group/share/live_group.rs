@@ -19,10 +19,15 @@ use crate::shard::CoordinatorRecord;
 
 pub(in crate::group) type ShareGroup = LiveGroup<HardState>;
 
+/// How long workers that are not members count as present after a leader has reported them.
+const ATTENDANCE_MS: i64 = 45_000;
+
 #[derive(Debug, Default)]
 pub(in crate::group) struct SoftState {
     /// Time of the last progress on the states that are being initialised.
     states_changed_at: Monotonic,
+    /// Time of the last report of workers that are not members.
+    attended_at: Option<Monotonic>,
 }
 
 impl ShareGroup {
@@ -30,6 +35,15 @@ impl ShareGroup {
     pub(in crate::group) fn has_waited_for_states(&self, context: &Context<'_>) -> bool {
         context.now.monotonic.ms_since(self.soft.states_changed_at)
             >= context.config.share_initialize_retry_interval_ms
+    }
+
+    pub(in crate::group) fn attend(&mut self, now: Now) {
+        self.soft.attended_at = Some(now.monotonic);
+    }
+
+    /// Returns whether the group has workers that are not members.
+    pub(in crate::group) fn is_attended(&self, now: Now) -> bool {
+        self.soft.attended_at.is_some_and(|time| now.monotonic.ms_since(time) < ATTENDANCE_MS)
     }
 
     /// Returns the writes that remove members. Each write leaves the group consistent.

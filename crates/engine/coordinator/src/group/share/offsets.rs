@@ -32,12 +32,27 @@ impl Draft {
                 self.forget_states(&topic_ids.iter().copied().collect());
                 ShareStatesResponse::Done
             }
+            ShareStatesRequest::Attend(topics) => {
+                ShareStatesResponse::Initialize(Ok(self.attend(context, topics)))
+            }
             ShareStatesRequest::List => {
                 let topics = self.group.states.initialized.iter();
                 let partitions = topics.map(|(topic_id, of)| (*topic_id, of.partitions.clone()));
                 ShareStatesResponse::Partitions(partitions.collect())
             }
         }
+    }
+
+    /// Begins initialising the partitions of `topics` that have no state, including those whose initialisation may have been lost.
+    fn attend(&mut self, context: &Context<'_>, topics: &BTreeSet<Arc<str>>) -> InitializeStates {
+        let missing = self.group.states.missing(topics.iter(), &context.cluster.image, true);
+        // A new group needs its epoch records. A repeated initialisation keeps the epoch, which makes it harmless.
+        if !missing.is_empty() && self.group.member_count() == 0 && self.group.states.initializing.is_empty()
+        {
+            self.next_empty_epoch(context);
+        }
+        self.begin_to_initialize(context, &missing)
+            .unwrap_or_else(|| self.to_initialize(&missing, |_, _| None))
     }
 
     /// Records the outcome of a state initialisation.
@@ -64,8 +79,7 @@ impl Draft {
             topics.map(|(topic_id, partitions)| (*topic_id, partitions.keys().copied().collect())).collect();
         if !partitions.is_empty() {
             // The new state epoch fences earlier requests that are still on their way (KAFKA-20910).
-            self.next_epoch_without(context);
-            self.put(&Change::TargetEpoch(Some((self.group.epoch.epoch, Millis(0)))));
+            self.next_empty_epoch(context);
             self.put_states(|states| states.begin(&partitions, &context.cluster.image));
         }
         // A negative offset leaves the choice to the partition's leader.
@@ -109,6 +123,12 @@ impl Draft {
         if !topic_ids.is_disjoint(&self.group.states.topic_ids()) {
             self.put_states(|states| states.forget(topic_ids));
         }
+    }
+
+    /// Bumps the epoch of a group without members, whose assignment is complete as it is.
+    fn next_empty_epoch(&mut self, context: &Context<'_>) {
+        self.next_epoch_without(context);
+        self.put(&Change::TargetEpoch(Some((self.group.epoch.epoch, Millis(0)))));
     }
 
     fn check_empty(&self) -> Result<(), ApiError> {

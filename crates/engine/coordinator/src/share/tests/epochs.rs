@@ -24,6 +24,7 @@ fn reads_and_writes_require_initialization() {
         leader_epoch: LeaderEpoch(0),
         start_offset: None,
         delivery_complete_count: -1,
+        progress: None,
     };
     assert_eq!(summary, nothing);
     assert_eq!(error(world.ask(initialize(0, 0, 5))), None);
