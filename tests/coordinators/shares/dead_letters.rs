@@ -27,12 +27,12 @@ fn the_documented_commands_produce_dead_letters() {
     let page = include_str!("../../../docs/queues.md")
         .replace("\\\n", "")
         .replace("group:packers", &format!("group:{GROUP}"));
-    let first_block =
-        |text: &'_ str| text.split_once("```sh\n").unwrap().1.split_once("```").unwrap().0.to_owned();
-    let (setup, read) = (first_block(&page), &first_block(page.split_once("## Dead letters").unwrap().1));
+    let section = page.split_once("## Dead letters").unwrap().1;
+    let block = section.split_once("```sh\n").unwrap().1.split_once("\n```").unwrap().0;
+    let (setup, read) = block.rsplit_once('\n').unwrap();
 
     let (broker, id) = broker(&[], &[], "abc");
-    for line in setup.lines().filter(|line| line.contains("dlq.")) {
+    for line in setup.lines() {
         run(&broker, line);
     }
     wait_for(&broker, MISCONFIGURED, 0.0);
