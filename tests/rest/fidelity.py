@@ -78,7 +78,8 @@ class Broker(HttpCluster):
         return call(self.http_ports[0], path, body, {"Content-Type": media_type}).json()
 
     def records(self, topic: str) -> list[tuple[int, bytes | None, bytes | None]]:
-        return [(partition, key, value) for (partition, _), (key, value) in sorted(read_all(self.bootstrap, topic).items())]
+        found = read_all(self.bootstrap, topic, len(self.partitions(topic)))
+        return [(partition, key, value) for (partition, _), (key, value) in sorted(found.items())]
 
 
 def v2_type(name: str) -> str:

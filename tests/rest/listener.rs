@@ -1,12 +1,12 @@
 //! The listener's address, its guard and its limits.
 
-use std::io::{Read as _, Write as _};
+use std::io::Write as _;
 
 use tests::broker_process::BrokerProcess;
 use tests::ports::free_ports;
 
 use super::harness::{JSON, Response, assert_refused, memory_bytes, start, stored, v2_type};
-use crate::registry::harness::Registry;
+use crate::operations::metrics::http;
 
 #[test]
 fn web_pages_cannot_write() {
@@ -34,11 +34,7 @@ fn requests_are_counted_by_operation_and_status() {
     let (broker, api) = start(&[]);
     api.post("/records/t", JSON, "1").ok();
     api.post("/records/t", "text/plain", "1");
-    let metrics = Registry::at(broker.metrics_address().unwrap());
-    let mut connection = metrics.connect().unwrap();
-    connection.get_mut().write_all(b"GET /metrics HTTP/1.0\r\n\r\n").unwrap();
-    let mut text = String::new();
-    connection.read_to_string(&mut text).unwrap();
+    let text = http::get(broker.metrics_address().unwrap(), "/metrics").body;
     for labels in [r#"operation="produce",status="200""#, r#"operation="other",status="415""#] {
         assert!(text.contains(&format!("ottla_rest_requests_total{{{labels}}} 1\n")), "{labels}");
     }

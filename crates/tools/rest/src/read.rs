@@ -103,10 +103,10 @@ impl Reading<'_> {
                 return page.into_response(self.call, memory).await;
             }
             drop(memory);
-            wait = if is_behind { Duration::ZERO } else { self.wait_end - now };
-            if is_behind && !has_advanced {
+            if !has_advanced && (is_behind || !wait.is_zero()) {
                 sleep(RETRY_INTERVAL).await;
             }
+            wait = if is_behind { Duration::ZERO } else { self.wait_end - now };
         }
     }
 
