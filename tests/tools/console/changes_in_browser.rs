@@ -134,11 +134,37 @@ fn changes_are_previewed_and_confirmed_in_dialogs() {
     page.confirm(Some(SCRIPT));
     page.wait_for_text("main", "No group has read anything yet");
 
+    redrive_failed_jobs(&mut page, &broker);
     start_and_end_maintenance(&mut page);
     show_a_root_cause_and_a_move(&mut page);
     assert_ne!(page.browser.run("document.title"), "run");
     let errors = page.browser.console_errors();
     assert!(errors.iter().all(|error| error.contains("409")), "{errors:?}");
+}
+
+fn redrive_failed_jobs(page: &mut Session, broker: &BrokerProcess) {
+    broker.ottla(&["config", "set", "group:packers", "share.auto.offset.reset=earliest"]).succeeds();
+    broker.ottla(&["produce", "jobs", "--create"]).stdin("pack a\npack b\npack c\n").succeeds();
+    broker.ottla(&["consume", "jobs", "--share-group", "packers", "-n", "2", "--ack", "reject"]).succeeds();
+    let follow = |label: &str| {
+        format!("[...document.querySelectorAll('main a')].find((a) => a.textContent === '{label}').click()")
+    };
+    page.open("/share-groups");
+    page.browser.screenshot_if_requested("share-groups-with-failed-jobs");
+    page.browser.run(&follow("Show the failed jobs"));
+    page.wait_for_text("main", "Rejected");
+    page.browser.screenshot_if_requested("failed-jobs");
+    page.browser.run(&follow("Records"));
+    page.wait_for_text("main", "pack a");
+    assert_eq!(page.browser.run("document.querySelector('main').textContent.includes('pack c')"), false);
+
+    page.open("/share-groups/packers");
+    page.click("Send failed jobs back…");
+    page.review("redrive", "for this group only");
+    page.confirm(None);
+    page.review("redriven", "Sent 2 jobs back");
+    page.click("Close");
+    page.wait_for_text("main", "The group has no failed jobs");
 }
 
 fn start_and_end_maintenance(page: &mut Session) {
