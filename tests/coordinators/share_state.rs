@@ -28,6 +28,14 @@ fn state_batch_merging_matches_kafka_oracle() {
 }
 
 #[test]
+fn records_with_failed_jobs_match_kafka_oracle() {
+    tests::kafka_tables::compare(
+        "ShareStateRecords.java",
+        "../crates/engine/coordinator/testdata/share/records.tsv",
+    );
+}
+
+#[test]
 fn share_group_state_survives_kills_and_is_pruned() {
     let subject = Subject::start_with(&[
         "share.coordinator.state.topic.num.partitions=2",

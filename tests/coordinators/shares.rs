@@ -1,6 +1,8 @@
 //! Share groups driven by individual requests: record delivery and rejected requests.
 
+mod callers;
 mod dead_letters;
+mod failed;
 mod jobs;
 mod member;
 mod redrive;

@@ -19,6 +19,7 @@ from . import defaults, inherited
 from .cluster import MixedCluster
 from .features.access import Access
 from .features.base import Feature
+from .features.failed_jobs import FailedJobs
 from .features.idle_groups import IdleOffsets, StreamsGroup
 from .features.open_transactions import OpenTransactions
 from .features.reassignment import Reassignment
@@ -31,7 +32,7 @@ from .load import PLAIN_TOPIC, Load
 from .restarts import Shutdown, restart
 from .watchdog import Watchdog
 
-FEATURES: list[type[Feature]] = [Access, IdleOffsets, OpenTransactions, Reassignment, Schemas, Settings, ShareGroups, StreamsGroup, Undelete]
+FEATURES: list[type[Feature]] = [Access, FailedJobs, IdleOffsets, OpenTransactions, Reassignment, Schemas, Settings, ShareGroups, StreamsGroup, Undelete]
 
 
 class Scenario:

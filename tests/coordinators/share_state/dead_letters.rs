@@ -17,6 +17,8 @@ use super::client::StateClient;
 
 const QUEUE_NAME: &str = "errors.deadletterqueue.topic.name";
 const REJECT: i8 = 3;
+/// The number of headers that Apache Kafka gives a letter. They come last.
+const KAFKA_HEADERS: usize = 6;
 pub(super) const SOURCE: &str = "orders";
 
 #[test]
@@ -140,13 +142,13 @@ impl Member {
     }
 }
 
-/// Returns the header values and the value of each record in a queue.
+/// Returns the values of Kafka's headers and the value of each record in a queue.
 fn letters(client: &mut Client, topic: &str, partition: i32) -> Vec<(String, Option<String>)> {
     let text = |bytes: Bytes| String::from_utf8(bytes.to_vec()).unwrap();
     let letter = |record: Record| {
         let headers: Vec<String> =
             record.header_values.into_iter().map(|value| text(value.unwrap())).collect();
-        (headers.join(" "), record.value.map(text))
+        (headers[headers.len() - KAFKA_HEADERS..].join(" "), record.value.map(text))
     };
     Reader::new(topic).partition(partition).read_all(client).into_iter().map(letter).collect()
 }

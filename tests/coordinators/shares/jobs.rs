@@ -36,7 +36,7 @@ fn each_job_is_accounted_for_also_after_its_workers_have_left() {
     assert_eq!(member.fetch(&[]), [(2, 2, 2), (4, 6, 1)]);
     configure_group(&broker, RETRY_DELAY_MS, "3600000");
     assert_eq!(member.acknowledge(&[(2, 3, RELEASE)]), Ok(()));
-    let mut expected = json!({ "waiting": 3, "in_flight": 3, "delayed": 1, "done": 1, "retried": 1, "discarded": 2, "discarded_offsets": [[1, 2]] });
+    let mut expected = json!({ "waiting": 3, "in_flight": 3, "delayed": 1, "done": 1, "retried": 1, "discarded": 2, "failed": 2, "discarded_offsets": [[1, 2]] });
     expect_jobs(&broker, &expected);
     let samples = Samples::parse(&http::get(broker.metrics_address().unwrap(), "/metrics").body);
     assert_eq!(
@@ -60,11 +60,9 @@ fn each_job_is_accounted_for_also_after_its_workers_have_left() {
     expected["done"] = 4.into();
     expected.as_object_mut().unwrap().remove("in_flight");
     expect_jobs(&broker, &expected);
-    let doctor = broker.ottla(&["doctor"]).run();
-    assert!(
-        doctor.stdout.contains("discarded 2 failed jobs of shares-0. Latest offsets: 1 to 2"),
-        "{doctor}"
-    );
+    until("the doctor reports them", || {
+        broker.ottla(&["doctor"]).run().stdout.contains("has 2 failed jobs in shares-0")
+    });
     until("the discards are logged", || broker.has_logged("share group has discarded records"));
 
     // The delayed job and two of the waiting ones. They count once, before and after a worker has noticed.
@@ -87,7 +85,7 @@ fn jobs_go_by_their_timestamps() {
     assert_eq!(member.fetch(&[]), [(4, 4, 1)]);
     expect_jobs(
         &broker,
-        &json!({ "in_flight": 1, "delayed": 1, "discarded": 3, "expired": 3, "discarded_offsets": [[0, 2]] }),
+        &json!({ "in_flight": 1, "delayed": 1, "discarded": 3, "expired": 3, "failed": 3, "discarded_offsets": [[0, 2]] }),
     );
     assert!(!broker.ottla(&["doctor"]).run().stdout.contains(GROUP));
 

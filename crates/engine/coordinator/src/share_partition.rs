@@ -184,9 +184,9 @@ impl SharePartition {
 
     /// Drops all state before the log's new start offset, including records that members still hold.
     pub fn log_start_moved(&mut self, log_start_offset: Offset) {
+        self.admit_deleted(log_start_offset.0);
         self.record_deletion(log_start_offset.0);
         self.window.drop_before(log_start_offset.0);
-        self.redrive.log_start_moved(log_start_offset.0);
         self.advance();
     }
 

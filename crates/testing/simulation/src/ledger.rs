@@ -83,6 +83,8 @@ pub(crate) struct Ledger {
     pub(crate) has_large_segments: Cell<bool>,
     /// Even the active segment is compacted in the end.
     pub(crate) has_compaction_deadline: Cell<bool>,
+    /// The number of consecutive ids that have the same key, unless the topic is compacted.
+    pub(crate) records_per_key: Cell<u64>,
     logs: Vec<RefCell<Log>>,
     transactions: RefCell<BTreeMap<u64, Outcome>>,
 }
@@ -131,6 +133,7 @@ impl Ledger {
             policy,
             has_large_segments,
             has_compaction_deadline,
+            records_per_key: Cell::new(1),
             logs,
             transactions: RefCell::default(),
         }

@@ -2,6 +2,7 @@
 
 mod batches;
 mod epochs;
+mod failed;
 mod histories;
 mod snapshots;
 mod world;

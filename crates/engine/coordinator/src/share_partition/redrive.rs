@@ -33,13 +33,6 @@ impl Redrive {
         self.waiting.count(ALL_OFFSETS)
     }
 
-    pub(super) fn log_start_moved(&mut self, log_start: i64) {
-        if self.stored_from.is_some_and(|from| from < log_start) {
-            self.waiting.remove(0..log_start);
-            self.deleted_before = Some(log_start);
-        }
-    }
-
     fn first_waiting(&self) -> Option<i64> {
         self.waiting.iter().next().map(|(range, _)| range.start)
     }
@@ -107,14 +100,22 @@ impl SharePartition {
             // Later ones do not count, because key ordering holds them back until these are finished.
             let admitted = self.window.within(self.window.start()..first).filter(|(_, run)| run.is_redriven);
             let admitted: i64 = admitted.map(|(range, _)| range.end - range.start).sum();
-            self.admit((self.config.record_locks_max / 2).max(1) - admitted);
+            self.admit((self.config.record_locks_max / 2).max(1) - admitted, i64::MAX);
         }
         self.window.advance();
     }
 
-    fn admit(&mut self, mut room: i64) {
+    /// Lets the redriven records before the log's start into the window, where their deletion is counted.
+    pub(super) fn admit_deleted(&mut self, log_start: i64) {
+        if self.redrive.stored_from.is_some_and(|from| from < log_start) {
+            self.admit(i64::MAX, log_start);
+            self.redrive.deleted_before = Some(log_start);
+        }
+    }
+
+    fn admit(&mut self, mut room: i64, end: i64) {
         while room > 0 {
-            let Some((range, delivery_count)) = self.redrive.waiting.iter().next() else { return };
+            let Some((range, delivery_count)) = self.redrive.waiting.within(0..end).next() else { return };
             let range = range.start..range.end.min(range.start.saturating_add(room));
             room -= range.end - range.start;
             self.redrive.waiting.remove(range.clone());

@@ -39,7 +39,8 @@ async fn start(drill: &Drill, settings: &[(&str, &str)]) {
 }
 
 pub(super) async fn dead_letters(drill: &Drill) {
-    start(drill, &[("errors.deadletterqueue.topic.name", "dlq.jobs")]).await;
+    start(drill, &[("errors.deadletterqueue.topic.name", "dlq.jobs"), ("ottla.share.failed.hold.ms", "0")])
+        .await;
     drill.create("dlq.jobs", &[1], &[]).await;
     beside(work(&Cell::new(Some(Reject))), drill.fire(7, &[DEAD_LETTER_TOPIC, DEAD_LETTERS_DROPPED], &[]))
         .await;
@@ -53,8 +54,10 @@ pub(super) async fn failing_jobs(drill: &Drill) {
     let script = async {
         drill.fire(4, &[JOB_LOCKS_EXPIRE, JOBS_DISCARDED], &[]).await;
         drill.expect_finding(JOB_LOCKS_EXPIRE, "was held by client").await;
-        drill.expect_finding(JOBS_DISCARDED, "1 failed job of jobs-0. Latest offsets: 0").await;
-        drill.clear(61).await;
+        drill.expect_finding(JOBS_DISCARDED, "has 1 failed job in jobs-0").await;
+        drill.keep_firing(61, &[JOBS_DISCARDED]).await;
+        drill.set(Group, GROUP, &[("ottla.share.failed.hold.ms", "0")]).await;
+        drill.clear(2).await;
 
         verdict.set(Some(Release));
         drill.set(Group, GROUP, &[("ottla.share.retry.delay.ms", "3600000")]).await;

@@ -1,17 +1,22 @@
-//! A share group with a dead-letter topic. Every record is delivered unless it expires, none is completed twice, and each rejected one has its letter.
+//! A share group with a dead-letter topic, worked by members and by callers that are not members, while an operator redrives its failed
+//! jobs. Every record is delivered unless it expires, and is accepted once or listed as failed. Keys stay in order, and each rejected record
+//! has its letter.
 
-use std::cell::RefCell;
-use std::collections::{BTreeMap, BTreeSet};
+mod callers;
+mod progress;
+mod redrives;
+
+use std::collections::BTreeSet;
 use std::rc::Rc;
 
 use client::admin::configs::{self, Change, Resource, ResourceKind};
 use client::admin::offsets::{self, OffsetSpec, Wanted};
-use client::share::Acknowledgement::{self, Accept, Reject, Release};
+use client::share::Acknowledgement::{Accept, Reject, Release};
 use client::{ClientError, Reader, ReaderOptions, Record, ShareConsumer};
 use futures_util::future::join_all;
 use tracing::debug;
 
-use super::groups::{Received, receive, receive_all};
+use super::groups::receive_all;
 use super::records::{new_identity, write_and_read};
 use super::{FinalCheck, Workload};
 use crate::clients::{PRODUCE_VERSION, connect, new_batch, number, produce, produce_request, push};
@@ -20,26 +25,19 @@ use crate::ledger::{Ledger, Policy};
 use crate::plan::{Settings, settings};
 use crate::random::{millis, one_in, pause, pick};
 use crate::world::{DEAD_LETTERS, World, eventually};
+use progress::{Position, Progress};
 
 const GROUP: &str = "workers";
-
-/// A job's partition and offset.
-type Position = (i64, i64);
-
-#[derive(Default)]
-struct Progress {
-    received: Received,
-    /// The acknowledgements that the broker has confirmed, by job.
-    completed: RefCell<BTreeMap<u64, (Acknowledgement, Position)>>,
-}
 
 pub(super) async fn prepare(world: Rc<World>) -> Workload {
     let ledger = world.create_ledger("jobs", Policy::KeepAll, Settings::new()).await;
     world.create_topic(DEAD_LETTERS, 1, settings(&[("errors.deadletterqueue.group.enable", "true")])).await;
+    ledger.records_per_key.set(3);
+    let order = pick(&["none", "none", "key"]);
     let age_ms_max = pick(&["0", "0", "8000"]);
     let changes = settings(&[
         ("share.auto.offset.reset", "earliest"),
-        ("ottla.share.order", pick(&["none", "none", "key"])),
+        ("ottla.share.order", order),
         ("ottla.share.retry.delay.ms", pick(&["0", "0", "200"])),
         ("ottla.share.delivery.max.records", pick(&["0", "0", "3"])),
         ("ottla.share.delivery.delay.ms", pick(&["0", "0", "1500"])),
@@ -60,10 +58,16 @@ pub(super) async fn prepare(world: Rc<World>) -> Workload {
             } else {
                 eventually("expired jobs", async || check_expired(&world, &ledger, &progress).await).await;
             }
+            eventually("outcomes", async || redrives::check_outcomes(&world, &ledger, &progress).await).await;
+            if order == "key" {
+                progress.check_key_order();
+            }
             complete_last_job(&world, &ledger, &progress).await;
         };
         tokio::select! {
             _ = join_all([0, 1].map(|_| worker(&world, &ledger, &progress))) => {}
+            () = callers::run(&world, &ledger, &progress) => {}
+            () = redrives::run(&world, &ledger, &progress) => {}
             () = complete => {}
         }
         Box::pin(
@@ -76,7 +80,7 @@ pub(super) async fn prepare(world: Rc<World>) -> Workload {
 async fn complete_last_job(world: &World, ledger: &Ledger, progress: &Progress) {
     let (client, first) = (world.client(), world.new_id());
     let is_completed = async || {
-        if progress.completed.borrow().range(first..).next().is_some() {
+        if progress.jobs.borrow().range(first..).any(|(_, job)| job.is_accepted || job.is_rejected) {
             return Ok(());
         }
         let (id, mut batch) = (world.new_id(), new_batch(new_identity(&client).await, 0));
@@ -117,22 +121,17 @@ async fn work(
 ) -> Result<(), ClientError> {
     let mut acknowledged = Vec::new();
     for record in member.next(pick(&[5, 100])).await? {
-        let (id, kind) = (
-            receive(ledger, &record),
-            pick(&[Accept, Accept, Accept, Accept, Accept, Accept, Release, Reject]),
-        );
-        progress.received.borrow_mut().insert(id);
+        let id = progress.receive(ledger, &record);
+        let kind = pick(&[Accept, Accept, Accept, Accept, Accept, Accept, Release, Reject]);
+        progress.attempt(id, kind);
         member.acknowledge(&record.topic, record.partition, record.offset, kind);
-        acknowledged.push((id, kind, (record.partition.into(), record.offset)));
+        acknowledged.push((id, kind));
     }
     // At three jobs per delivery, slow workers would not finish the backlog in the time that is allowed after the faults.
     pause(if world.is_active() { 50..=400 } else { 5..=40 }).await;
     member.commit().await?;
     debug!("a worker has acknowledged {acknowledged:?}");
-    for (id, kind, position) in acknowledged.into_iter().filter(|(_, kind, _)| *kind != Release) {
-        let earlier = progress.completed.borrow_mut().insert(id, (kind, position));
-        assert!(earlier.is_none(), "job {id} was completed with {earlier:?}, and again with {kind:?}");
-    }
+    acknowledged.into_iter().for_each(|(id, kind)| progress.confirm(id, kind));
     Ok(())
 }
 
@@ -150,8 +149,9 @@ async fn letters(world: &World) -> Result<BTreeSet<(Position, Option<u64>)>, Str
         while !reader.is_done() {
             for letter in reader.next().await? {
                 let position = (header(&letter, "partition"), header(&letter, "offset"));
-                // A job's key is its id.
-                letters.insert((position, letter.key.as_deref().map(number)));
+                let id =
+                    letter.headers.iter().find(|(name, _)| *name == "id").and_then(|(_, id)| id.as_deref());
+                letters.insert((position, id.map(number)));
             }
         }
         Ok::<_, ClientError>(letters)
@@ -185,7 +185,8 @@ async fn check_letters(world: &World, progress: &Progress) -> Result<(), String>
     // Letters are dropped if their topic is unavailable for long, and have no key if the record cannot be read.
     let dropped = history::lines_with("failed to write dead letters");
     let uncopied = history::lines_with("failed to copy records to a dead-letter queue");
-    for (id, (kind, position)) in progress.completed.borrow().iter() {
+    for (id, job) in progress.jobs.borrow().iter().filter(|(_, job)| job.is_rejected) {
+        let position = &job.position;
         let offset_in = |line: &str, name| history::field(line, name).parse::<i64>().unwrap();
         let is_of_partition =
             |line: &&String| history::field(line, "partition") == format!("jobs-{}", position.0);
@@ -197,7 +198,7 @@ async fn check_letters(world: &World, progress: &Progress) -> Result<(), String>
             uncopied.iter().filter(is_of_partition).any(|line| offset_in(line, "offset") <= position.1);
         let has_letter =
             letters.contains(&(*position, Some(*id))) || may_lack_key && letters.contains(&(*position, None));
-        if *kind == Reject && !has_letter && !may_be_dropped {
+        if !has_letter && !may_be_dropped {
             return Err(format!("job {id} at {position:?} was rejected, and has no letter"));
         }
     }

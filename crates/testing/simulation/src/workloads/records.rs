@@ -209,7 +209,7 @@ impl<'a> Producer<'a> {
             let (key, is_tombstone) = if self.ledger.policy == Policy::Compaction {
                 choose_key(self.live_keys, LIVE_KEYS_MAX, self.tombstone_rarity, id)
             } else {
-                (id, false)
+                (id / self.ledger.records_per_key.get(), false)
             };
             self.ledger.send(self.partition, id, push(&mut batch, id, key, is_tombstone, age_ms));
         }

@@ -1,14 +1,22 @@
-//! Keeps a ledger of jobs beside the share partition, under workers that accept, release, reject, hang and crash, with changes of
-//! leader and any mix of settings. Writes succeed at once; `histories` lets them fail.
+//! Keeps a ledger of jobs beside the share partition, under workers that accept, release, reject, hang and crash, with redrives,
+//! changes of leader and any mix of settings. Callers that are not members send their receipts late and repeatedly. Writes succeed at
+//! once; `histories` lets them fail.
 //!
-//! Each job ends in exactly one outcome, none is delivered early or too old, keys stay in order, and the counts equal the ledger's.
+//! Each job ends in exactly one outcome, none is delivered early or too old, keys stay in order, and the counts and the stored failed
+//! jobs equal the ledger's.
+
+mod callers;
+mod failures;
 
 use std::collections::BTreeMap;
 
+use model::Millis;
+
 use super::*;
-use crate::share::combine;
-use crate::share_partition::{ArchiveCause, Fate, RetryDelay, Tally};
+use crate::share::{Edits, FailedJobs, combine};
+use crate::share_partition::{ArchiveCause, Fate, RetryDelay, Tally, holder_id};
 use crate::test_rng::TestRng;
+use callers::{CALLER, Callers};
 
 const WORKERS: [&str; 3] = ["a", "b", "c"];
 const HOUR_MS: i64 = 3_600_000;
@@ -27,6 +35,11 @@ struct Job {
     timestamp_ms: i64,
     deliveries: i16,
     stage: Stage,
+    /// Whether it has ended without being accepted or deleted.
+    has_failed: bool,
+    is_redriven: bool,
+    /// The number of the fetch that has last delivered it.
+    last_fetch: u64,
 }
 
 struct Queue {
@@ -42,6 +55,11 @@ struct Queue {
     has_markers: bool,
     jobs: BTreeMap<i64, Job>,
     stored: (Offset, Vec<StateBatch>),
+    stored_failures: FailedJobs,
+    /// The number of jobs that redrives have made available.
+    redriven: u64,
+    fetches: u64,
+    callers: Callers,
     expected: Tally,
     shown: Tally,
 }
@@ -73,6 +91,10 @@ impl Queue {
             log_start: 0,
             jobs: BTreeMap::new(),
             stored: (Offset(0), Vec::new()),
+            stored_failures: FailedJobs::default(),
+            redriven: 0,
+            fetches: 0,
+            callers: Callers::default(),
             expected: Tally::default(),
             shown: Tally::default(),
         }
@@ -98,7 +120,15 @@ impl Queue {
             let key = (self.rng.below(4) > 0).then(|| self.rng.below(12));
             self.jobs.insert(
                 offset,
-                Job { key, timestamp_ms, deliveries: 0, stage: Stage::Open { not_before_ms } },
+                Job {
+                    key,
+                    timestamp_ms,
+                    deliveries: 0,
+                    stage: Stage::Open { not_before_ms },
+                    has_failed: false,
+                    is_redriven: false,
+                    last_fetch: 0,
+                },
             );
         }
         self.log.extend(self.has_markers.then_some((last + 1, last + 1, true)));
@@ -110,17 +140,19 @@ impl Queue {
         assert!(range.end.0 - range.start.0 <= 2 * self.config.record_locks_max + 30, "{range:?} is read");
         let read = self.log.iter().filter(|(first, last, _)| *last >= range.start.0 && *first < range.end.0);
         let batches: Vec<_> = read.map(|batch| self.batch(*batch)).collect();
-        let is_limited = self.config.delivery_records_max.is_some();
+        let is_limited = self.config.delivery_records_max.is_some() || worker == CALLER;
         let mode = if is_limited { AcquireMode::RecordLimit } else { AcquireMode::BatchOptimized };
         let options = AcquireOptions { mode, records_max, batch_size: 500 };
         let fetched = Fetched { fetch_offset: range.start, batches: &batches };
-        let (acquired, expiry) = self.partition.acquire(self.now(), &Arc::from(worker), &options, &fetched);
+        self.fetches += 1;
+        let member_id = if worker == CALLER { holder_id(self.fetches) } else { Arc::from(worker) };
+        let (acquired, expiry) = self.partition.acquire(self.now(), &member_id, &options, &fetched);
         self.apply(Vec::from_iter(expiry));
         let offsets: Vec<_> = acquired
             .iter()
             .flat_map(|it| (it.first_offset.0..=it.last_offset.0).zip(std::iter::repeat(it.delivery_count)))
             .collect();
-        assert!(!is_limited || offsets.len() <= 3);
+        assert!(!is_limited || offsets.len() <= usize::try_from(records_max).unwrap());
         offsets.into_iter().for_each(|(offset, delivery)| self.deliver(worker, offset, delivery));
     }
 
@@ -147,13 +179,23 @@ impl Queue {
         let is_before = |other: &Job| other.key == job.key && other.stage != Stage::Ended;
         let is_overtaking = job.key.is_some() && self.jobs.range(..offset).any(|(_, other)| is_before(other));
         assert!(!(self.config.is_ordered_by_key && is_overtaking), "{offset} overtakes a job of its key");
+        let is_shared =
+            job.key.is_some() && self.held(|_, _| true).iter().any(|other| self.jobs[other].key == job.key);
+        assert!(
+            !(self.config.is_ordered_by_key && is_shared),
+            "another job with the key of {offset} is held"
+        );
+        if worker == CALLER {
+            self.note_receipt(offset, delivery);
+        }
         let job = self.jobs.get_mut(&offset).unwrap();
+        job.last_fetch = self.fetches;
         job.deliveries = delivery;
         job.stage = Stage::Held { worker, until_ms: self.now_ms + LOCK_DURATION_MS };
     }
 
     fn is_too_old(&self, job: &Job) -> bool {
-        self.config.age_ms_max.is_some_and(|max| self.now_ms - job.timestamp_ms >= max)
+        !job.is_redriven && self.config.age_ms_max.is_some_and(|max| self.now_ms - job.timestamp_ms >= max)
     }
 
     fn held(&self, is_wanted: impl Fn(&str, i64) -> bool) -> Vec<i64> {
@@ -163,6 +205,12 @@ impl Queue {
     }
 
     fn acknowledge(&mut self, worker: &str, offset: i64, kind: AcknowledgeType) {
+        self.expect_outcome(offset, kind);
+        let effects = self.partition.acknowledge(self.now(), worker, &[ack(offset, offset, kind)]).unwrap();
+        self.apply(effects);
+    }
+
+    fn expect_outcome(&mut self, offset: i64, kind: AcknowledgeType) {
         match kind {
             AcknowledgeType::Accept => {
                 self.jobs.get_mut(&offset).unwrap().stage = Stage::Ended;
@@ -171,8 +219,6 @@ impl Queue {
             AcknowledgeType::Reject => self.archive(offset),
             _ => self.fail(offset),
         }
-        let effects = self.partition.acknowledge(self.now(), worker, &[ack(offset, offset, kind)]).unwrap();
-        self.apply(effects);
     }
 
     fn fail(&mut self, offset: i64) {
@@ -186,7 +232,9 @@ impl Queue {
     }
 
     fn archive(&mut self, offset: i64) {
-        self.jobs.get_mut(&offset).unwrap().stage = Stage::Ended;
+        let job = self.jobs.get_mut(&offset).unwrap();
+        job.stage = Stage::Ended;
+        job.has_failed = true;
         *(if self.config.is_dead_lettering {
             &mut self.expected.dead_lettered
         } else {
@@ -218,7 +266,8 @@ impl Queue {
             self.expected.deleted += 1;
         }
         self.partition.log_start_moved(Offset(self.log_start));
-        self.apply(Vec::new());
+        let write = self.partition.redrive_progress();
+        self.apply(Vec::from_iter(write));
     }
 
     /// The deliveries that workers hold do not count.
@@ -230,6 +279,9 @@ impl Queue {
         }
         let (partition, effects) = SharePartition::load(self.config.clone(), self.stored.0, &self.stored.1);
         self.partition = partition;
+        self.callers.change_leader();
+        self.stored_failures = FailedJobs::decode(&self.stored_failures.encode()).unwrap();
+        self.partition.restore_redriven(&self.stored_failures.redriven);
         self.partition.restore_delays(self.now(), self.now(), &[]);
         self.partition.log_start_moved(Offset(self.log_start));
         self.apply(effects);
@@ -239,6 +291,10 @@ impl Queue {
         while let Some(effect) = effects.pop() {
             effects.extend(match effect {
                 Effect::Persist(write) => {
+                    assert!(write.start_offset >= self.stored.0, "the stored start offset moves back");
+                    let edits =
+                        Edits { load_id: 1, sequence: 0, at: Millis(self.now_ms), list: write.edits.clone() };
+                    self.stored_failures.apply(&Edits::decode(&edits.encode()).unwrap());
                     let batches = self.stored.1.iter().chain(&write.batches).copied();
                     self.stored = (write.start_offset, combine(batches, write.start_offset));
                     self.partition.written(&write, true)
@@ -270,6 +326,7 @@ impl Queue {
 
     fn check(&self) {
         self.partition.check();
+        self.check_failures();
         assert_eq!(Tally { deleted_end: 0, ..self.shown }, self.expected);
         let status = self.partition.status(self.now());
         assert_eq!(status.in_flight, self.held(|_, _| true).len() as u64);
@@ -281,7 +338,7 @@ impl Queue {
     fn step(&mut self) {
         use AcknowledgeType::{Accept, Reject, Release};
         let worker = WORKERS[self.rng.below(WORKERS.len())];
-        match self.rng.below(100) {
+        match self.rng.below(130) {
             0..12 => self.produce(),
             12..45 => self.fetch(worker),
             // A worker hangs on the jobs that it skips.
@@ -300,6 +357,10 @@ impl Queue {
             }
             96 | 97 => self.crash(worker),
             98 => self.change_leader(),
+            100..110 => self.fetch(CALLER),
+            110..126 => self.send_receipts(),
+            126..129 => self.redrive(),
+            129 => self.change_leader(),
             _ if !self.has_markers => self.delete_records(),
             _ => {}
         }
@@ -308,7 +369,7 @@ impl Queue {
 
 #[test]
 fn every_job_has_one_outcome_and_the_counts_are_those_of_the_ledger() {
-    let mut total = [0; 6];
+    let mut total = [0; 10];
     for seed in 1..=200 {
         println!("seed {seed}");
         let mut queue = Queue::new(seed);
@@ -329,10 +390,22 @@ fn every_job_has_one_outcome_and_the_counts_are_those_of_the_ledger() {
             queue.check();
         }
         let Tally { accepted, dead_lettered, discarded, deleted, expired, timed_out, .. } = queue.shown;
-        assert_eq!(accepted + dead_lettered + discarded + deleted, queue.jobs.len() as u64);
+        assert_eq!(accepted + dead_lettered + discarded + deleted, queue.jobs.len() as u64 + queue.redriven);
+        let Callers { inherited, repeated, refused, .. } = queue.callers;
         total
             .iter_mut()
-            .zip([accepted, dead_lettered, discarded, deleted, expired, timed_out])
+            .zip([
+                accepted,
+                dead_lettered,
+                discarded,
+                deleted,
+                expired,
+                timed_out,
+                queue.redriven,
+                inherited,
+                repeated,
+                refused,
+            ])
             .for_each(|(sum, count)| *sum += count);
     }
     assert!(total.iter().all(|count| *count > 100), "the workload misses an outcome: {total:?}");

@@ -3,7 +3,7 @@
 use model::Uuid;
 
 use super::{Assignor, MemberSpec, Members, Partitions, member, partitions};
-use crate::group::assignor::simple;
+use crate::group::assignor::{simple, standby};
 
 fn owner(topics: &[u128], assigned: &[(u128, &[i32])]) -> MemberSpec {
     MemberSpec { assigned: partitions(assigned), ..member(topics) }
@@ -92,6 +92,37 @@ fn a_share_group_keeps_its_assignment_as_far_as_it_is_balanced() {
     assert_eq!(share("12 03", 4), "12 03");
     assert_eq!(share("012 345 -", 6), "12 45 03");
     assert_eq!(share("45 01", 6), "245 013");
+}
+
+#[test]
+fn each_partition_of_a_share_group_gets_a_second_reader_and_the_load_stays_even() {
+    for (members, count) in (1..=12).flat_map(|members| (1..=9).map(move |count| (members, count))) {
+        let mut group = parse(&vec!["-"; members].join(" "));
+        // The second round begins with the assignment of the first, and the third without one member.
+        for round in 0..3 {
+            let mut assigned = simple::assign(&group, &|_| (0..count).collect());
+            standby::add_second_readers(&group, &mut assigned);
+            let text = print(assigned.values());
+            let readers = |partition: i32| text.matches(&partition.to_string()).count();
+            assert!((0..count).all(|partition| readers(partition) >= group.len().min(2)), "{text}");
+            let loads = || text.split(' ').map(str::len);
+            assert!(loads().max().unwrap() <= loads().min().unwrap() + 2, "{text}");
+            group = parse(&text);
+            if round == 1 && members > 1 {
+                group.pop_first();
+            }
+        }
+    }
+}
+
+#[test]
+fn a_second_reader_is_a_subscriber() {
+    let members = group([member(&[1]), member(&[1, 2]), member(&[3])]);
+    let mut assigned = simple::assign(&members, &|_| (0..2).collect());
+    standby::add_second_readers(&members, &mut assigned);
+    assert_eq!(assigned["a"], partitions(&[(1, &[0, 1])]));
+    assert_eq!(assigned["b"], partitions(&[(1, &[0, 1]), (2, &[0, 1])]));
+    assert_eq!(assigned["c"], partitions(&[(3, &[0, 1])]));
 }
 
 #[test]
