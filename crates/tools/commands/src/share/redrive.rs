@@ -40,7 +40,7 @@ pub(super) async fn run(session: &Session, args: &RedriveArgs) -> Result<Outcome
         );
         match error.code() {
             Some(ErrorCode::GroupAuthorizationFailed | ErrorCode::TopicAuthorizationFailed) => {
-                warnings.push(message)
+                warnings.push(message);
             }
             _ => outcome.fail(Failure { message, ..error.into() }),
         }
@@ -56,7 +56,7 @@ pub(super) async fn run(session: &Session, args: &RedriveArgs) -> Result<Outcome
         let letters = std::mem::take(&mut summary).letters;
         match Box::pin(redrive.send(filter, letters.as_ref(), &mut summary)).await {
             Ok(()) if summary.jobs().is_empty() && summary.left == 0 => {
-                outcome.note("Another redrive has already sent the jobs back.")
+                outcome.note("Another redrive has already sent the jobs back.");
             }
             Ok(()) => {}
             Err(error) => outcome.fail(error),

@@ -4,7 +4,7 @@
 
 use std::io;
 use std::os::unix::process::CommandExt as _;
-use std::process::{Child, Command, ExitStatus, Stdio};
+use std::process::{Child, Command, ExitStatus};
 use std::time::Duration;
 
 use client::Record;
@@ -72,7 +72,7 @@ impl Worker<'_> {
         printer: &mut Printer<'_>,
         job: Record,
     ) -> Result<(), Failure> {
-        let queue = source.queue().expect("--exec requires --share-group");
+        let queue = source.queue().ok_or_else(|| Failure::usage("--exec needs --share-group".to_owned()))?;
         let outcome = Box::pin(async {
             match printer.format_one(job.clone()).await {
                 Some(input) => self.execute(&job, &input).await.map(Some),
@@ -93,15 +93,15 @@ impl Worker<'_> {
     async fn execute(&mut self, job: &Record, input: &[u8]) -> Result<Acknowledgement, Failure> {
         let name = format!("{}-{}@{}", job.topic, job.partition, job.offset);
         let failed = |error| Failure::new("EXEC", format!("failed to run the command for {name}: {error}"));
-        let mut shell = Command::new("/bin/sh");
+        let (reader, writer) = io::pipe().map_err(failed)?;
         // In its own process group, the command does not receive the terminal's Ctrl-C, and finishes its job.
-        shell.arg("-c").arg(self.command).stdin(Stdio::piped()).process_group(0);
-        let mut child = shell.spawn().map_err(failed)?;
-        let stdin = child.stdin.take().expect("stdin is piped");
+        let spawned =
+            Command::new("/bin/sh").arg("-c").arg(self.command).stdin(reader).process_group(0).spawn();
+        let mut child = spawned.map_err(failed)?;
         let ended = tokio::select! {
             biased;
             status = wait(&mut child) => status.map_err(failed),
-            error = feed(stdin.into(), input) => Err(failed(error)),
+            error = feed(writer, input) => Err(failed(error)),
             () = self.forced(&name) => Err(interrupted()),
         };
         if ended.is_err() {
@@ -137,8 +137,8 @@ fn interrupted() -> Failure {
 }
 
 /// Writes the input and closes the pipe. Returns only if that fails. A command need not read its input.
-async fn feed(stdin: std::os::fd::OwnedFd, input: &[u8]) -> io::Error {
-    let written = async { Sender::from_owned_fd(stdin)?.write_all(input).await };
+async fn feed(stdin: io::PipeWriter, input: &[u8]) -> io::Error {
+    let written = async { Sender::from_owned_fd(stdin.into())?.write_all(input).await };
     match written.await {
         Err(error) if error.kind() != io::ErrorKind::BrokenPipe => error,
         _ => std::future::pending().await,

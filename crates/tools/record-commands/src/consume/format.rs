@@ -174,7 +174,7 @@ impl Format {
                     write_bytes(bytes_of(&row.record, *is_key), Encoding::Plain, is_terminal, out);
                 }
                 Part::Bytes { is_key, encoding } => {
-                    write_bytes(bytes_of(record, *is_key), *encoding, is_terminal, out)
+                    write_bytes(bytes_of(record, *is_key), *encoding, is_terminal, out);
                 }
                 Part::Json => {
                     let start = out.len();
