@@ -125,7 +125,7 @@ impl Acknowledging {
         for (entries, codes) in submitted {
             match codes.await.unwrap_or_else(|_| Err(Failure::unavailable("the broker is stopping"))) {
                 Ok(codes) => {
-                    entries.into_iter().zip(codes).try_for_each(|(entry, code)| self.settle(entry, code))?
+                    entries.into_iter().zip(codes).try_for_each(|(entry, code)| self.settle(entry, code))?;
                 }
                 Err(failure) => self.retry(entries, failure)?,
             }

@@ -99,11 +99,11 @@ fn write(group: &Str, jobs: &[Job], schemas: &Schemas) -> (Vec<u8>, usize) {
         }
         let Record { topic, partition, offset, timestamp, .. } = record;
         let comma = if count == 0 { "" } else { "," };
-        _ = write!(out, r#"{comma}{{"receipt":"{}","topic":"#, receipt::format(group, topic, receipt));
+        drop(write!(out, r#"{comma}{{"receipt":"{}","topic":"#, receipt::format(group, topic, receipt)));
         json::write(&**topic, &mut out);
-        _ = write!(out, r#","partition":{partition},"offset":{offset},"timestamp":{timestamp}"#);
+        drop(write!(out, r#","partition":{partition},"offset":{offset},"timestamp":{timestamp}"#));
         for part in Part::ALL {
-            _ = write!(out, r#","{}":"#, part.name());
+            drop(write!(out, r#","{}":"#, part.name()));
             match schemas.as_ref().and_then(|schemas| schemas.get(count)) {
                 Some(found) => {
                     write_value(
@@ -121,7 +121,7 @@ fn write(group: &Str, jobs: &[Job], schemas: &Schemas) -> (Vec<u8>, usize) {
             headers.map(|(name, value)| (String::from_utf8_lossy(name), json_of_bytes(value.as_ref())));
         out.extend_from_slice(br#","headers":"#);
         json::write(&headers.collect::<Vec<_>>(), &mut out);
-        _ = write!(out, r#","deliveries":{},"lock_ms":{}}}"#, receipt.delivery_count, origin.lock_ms);
+        drop(write!(out, r#","deliveries":{},"lock_ms":{}}}"#, receipt.delivery_count, origin.lock_ms));
         count += 1;
     }
     out.extend_from_slice(b"]}");
