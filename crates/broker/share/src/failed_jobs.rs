@@ -14,7 +14,7 @@ use model::{ApiError, ErrorCode, Offset};
 use crate::Share;
 use crate::share_group_states::key;
 use crate::share_partitions::{FailedJobsChange, GroupPartition, Lease, PartitionKey, to_member_error};
-pub(crate) use survey::{Report, Survey};
+pub(crate) use survey::Survey;
 
 impl Share {
     /// # Errors

@@ -110,8 +110,9 @@ impl Share {
         let gone: Vec<Uuid> =
             topics.iter().filter(|(_, outcome)| outcome.is_ok()).map(|(topic_id, _)| *topic_id).collect();
         if !gone.is_empty() {
-            self.reset_everywhere(&group_id, gone.iter().copied().collect(), true).await;
+            let topic_ids = gone.iter().copied().collect();
             self.notify_share_group(&group_id, ShareStatesRequest::Deleted(gone)).await;
+            self.reset_everywhere(&group_id, topic_ids, true).await;
         }
         topics
     }

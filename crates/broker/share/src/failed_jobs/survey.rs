@@ -216,7 +216,7 @@ impl Share {
             self.change_failed_jobs(group, partition, FailedJobsChange::Deleted(log_start)).await?;
         }
         if (has_deleted || report.counts.deleted > 0) && !self.dead_letters.is_enabled(group) {
-            let deleted = FailedJobsChange::Forget(Vec::from([0..log_start.0]));
+            let deleted = FailedJobsChange::Forget(std::iter::once(0..log_start.0).collect());
             let count = self.change_failed_jobs(group, partition, deleted).await?;
             let (partition, _) = self.partitions.led(partition)?;
             tracing::warn!(group, partition = %partition.id(), count, %log_start, "failed jobs were deleted before a redrive");

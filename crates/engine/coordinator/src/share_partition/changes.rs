@@ -57,7 +57,7 @@ impl Changes {
     pub(super) fn edit(&mut self, offsets: Range<i64>, kind: EditKind) {
         match self.edits.last_mut() {
             Some(last) if (last.offsets.end, last.kind) == (offsets.start, kind) => {
-                last.offsets.end = offsets.end
+                last.offsets.end = offsets.end;
             }
             _ => self.edits.push(Edit { offsets, kind }),
         }

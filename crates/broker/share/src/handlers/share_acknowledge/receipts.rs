@@ -37,7 +37,7 @@ pub(super) fn handle(mut context: Context, group_id: Option<&Str>, receipts: Vec
                 .reply(&ShareAcknowledgeResponse { error_code: error.code(), ..Default::default() });
         }
     };
-    context.release_frame();
+    context.request.release_frame();
     let mut response = Box::pin(async move {
         let redeemed = partitions.into_iter().map(|(key, entries)| redeem(&context, &group_id, key, entries));
         let mut codes = vec![ErrorCode::InvalidRequest.code(); count];

@@ -66,13 +66,13 @@ impl GroupPartition {
 
     /// Closes the share partition if the stored state is no longer the one that it has loaded.
     pub(crate) async fn close_if_replaced(&self) {
-        let State::Open(_) = &*serving::lock(&self.state) else { return };
+        let state_epoch = match &*serving::lock(&self.state) {
+            State::Open(open) => open.state_epoch,
+            _ => return,
+        };
         let Ok(stored) = self.host.states.read_summary_once(&self.key).await else { return };
-        let is_replaced = matches!(&*serving::lock(&self.state), State::Open(open) if open.state_epoch != stored.state_epoch);
-        if is_replaced
-            || stored.start_offset.is_none()
-            || stored.progress.is_some_and(|it| it.load_id != self.load_id)
-        {
+        let is_loaded_again = stored.progress.is_some_and(|progress| progress.load_id != self.load_id);
+        if stored.state_epoch != state_epoch || stored.start_offset.is_none() || is_loaded_again {
             self.close(Some(ErrorCode::NotLeaderOrFollower));
         }
     }

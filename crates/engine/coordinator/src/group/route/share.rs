@@ -110,7 +110,10 @@ impl GroupShard {
         effects: &mut Vec<GroupEffect>,
     ) {
         let context = self.context(now, group_id);
+        let is_deleting = self.share(group_id).is_ok_and(|group| group.is_deleting_states(&context));
         let draft = match request {
+            // The end of the deletion would make the group forget the new states.
+            ShareStatesRequest::Attend(_) if is_deleting => Err(ErrorCode::CoordinatorLoadInProgress.into()),
             ShareStatesRequest::Alter(_) | ShareStatesRequest::Attend(_) => self.share_or_new(group_id),
             _ => self.share(group_id).map(|group| Draft::new(group.hard.clone())),
         };

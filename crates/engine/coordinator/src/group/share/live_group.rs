@@ -37,6 +37,11 @@ impl ShareGroup {
             >= context.config.share_initialize_retry_interval_ms
     }
 
+    /// Returns whether a deletion of states is in progress, and has not timed out.
+    pub(in crate::group) fn is_deleting_states(&self, context: &Context<'_>) -> bool {
+        !self.hard.states.deleting.is_empty() && !self.has_waited_for_states(context)
+    }
+
     pub(in crate::group) fn attend(&mut self, now: Now) {
         self.soft.attended_at = Some(now.monotonic);
     }
