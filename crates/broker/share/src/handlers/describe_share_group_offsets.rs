@@ -17,7 +17,7 @@ use protocol::messages::describe_share_group_offsets::{
     DescribeShareGroupOffsetsResponse, DescribeShareGroupOffsetsResponseGroup,
     DescribeShareGroupOffsetsResponsePartition, DescribeShareGroupOffsetsResponseTopic,
 };
-use protocol::{Str, tags};
+use protocol::{Str, UnknownTags, tags};
 use security::acl::ResourceType;
 
 use crate::Context;
@@ -119,12 +119,7 @@ async fn describe(
                 ..DescribeShareGroupOffsetsResponseTopic::default()
             });
         let log = logs.get(&TopicPartition { topic, partition }).cloned();
-        let summary = summary.ok();
-        let mut entry = described_partition(partition, summary, log);
-        if let Some(oldest) = summary.as_ref().and_then(first_unfinished).filter(|_| wants_oldest) {
-            entry.unknown_tags.set(tags::FIRST_UNFINISHED, &oldest);
-        }
-        topic_entry.partitions.push(entry);
+        topic_entry.partitions.push(described_partition(partition, summary.ok(), log, wants_oldest));
     }
     let topics = described.into_values().chain(topics).collect();
     DescribeShareGroupOffsetsResponseGroup {
@@ -142,13 +137,16 @@ fn described_partition(
     partition_index: i32,
     summary: Option<StateSummary>,
     log: Option<Result<Range<Offset>, ErrorCode>>,
+    wants_oldest: bool,
 ) -> DescribeShareGroupOffsetsResponsePartition {
     let start_offset = summary.and_then(|summary| summary.start_offset);
+    let oldest = summary.as_ref().and_then(first_unfinished).filter(|_| wants_oldest);
     let described = DescribeShareGroupOffsetsResponsePartition {
         partition_index,
         start_offset: start_offset.map_or(UNKNOWN, |offset| offset.0),
         leader_epoch: summary.map_or(0, |summary| summary.leader_epoch.0),
         lag: UNKNOWN,
+        unknown_tags: oldest.map_or_default(|offset| UnknownTags::of(tags::FIRST_UNFINISHED, &offset)),
         ..DescribeShareGroupOffsetsResponsePartition::default()
     };
     let (Some(position), Some(log)) = (summary.as_ref().and_then(position), log) else { return described };
@@ -172,7 +170,8 @@ fn denied(topic_name: Str, partitions: Vec<i32>) -> DescribeShareGroupOffsetsRes
 }
 
 fn unknown(topic_name: Str, partitions: Vec<i32>) -> DescribeShareGroupOffsetsResponseTopic {
-    let partitions = partitions.into_iter().map(|partition| described_partition(partition, None, None));
+    let partitions =
+        partitions.into_iter().map(|partition| described_partition(partition, None, None, false));
     DescribeShareGroupOffsetsResponseTopic {
         topic_name,
         partitions: partitions.collect(),

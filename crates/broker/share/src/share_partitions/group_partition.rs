@@ -391,7 +391,7 @@ impl GroupPartition {
                         let is_listed = open.previous_load_id.is_some()
                             && !open.unlisted_letters.remove(&dead_letter.first_offset);
                         self.spawn("dead-letter", async move {
-                            this.send_dead_letter(dead_letter, is_listed).await
+                            this.send_dead_letter(dead_letter, is_listed).await;
                         });
                     }
                 }

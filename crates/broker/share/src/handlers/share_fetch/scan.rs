@@ -211,7 +211,7 @@ impl PendingFetch {
                 Acquired::Nothing
             }
             Ok(false) => Acquired::Nothing,
-            Err(closed) => closed,
+            Err(member_error) => Acquired::Closed(member_error),
         }
     }
 

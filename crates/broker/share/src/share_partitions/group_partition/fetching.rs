@@ -60,7 +60,7 @@ impl GroupPartition {
             let range = match self.next_read(now, requested.acquire_options.records_max) {
                 Ok(Some(range)) if last.as_ref() != Some(&range) => range,
                 Ok(_) => return Acquired::Nothing,
-                Err(closed) => return closed,
+                Err(member_error) => return Acquired::Closed(member_error),
             };
             let Some(read) = try_nonblocking(|| self.read(&range, requested)) else { return Acquired::Cold };
             match read {
@@ -91,7 +91,7 @@ impl GroupPartition {
     ///
     /// # Errors
     /// The share partition is closed.
-    pub(crate) fn has_jobs(&self, now: Instant) -> Result<bool, Acquired> {
+    pub(crate) fn has_jobs(&self, now: Instant) -> Result<bool, Option<ErrorCode>> {
         let Some(range) = self.next_read(now, 1)? else { return Ok(false) };
         // An unknown end counts as records, so that a fetch reports the error.
         Ok(range.start < self.seen().end)
@@ -112,11 +112,11 @@ impl GroupPartition {
         }
     }
 
-    fn next_read(&self, now: Instant, records_max: i32) -> Result<Option<Range<Offset>>, Acquired> {
+    fn next_read(&self, now: Instant, records_max: i32) -> Result<Option<Range<Offset>>, Option<ErrorCode>> {
         match &*serving::lock(&self.state) {
             State::Loading => Ok(None),
             State::Open(open) => Ok(open.core.next_read(now, records_max)),
-            State::Closed(member_error) => Err(Acquired::Closed(*member_error)),
+            State::Closed(member_error) => Err(*member_error),
         }
     }
 
