@@ -42,7 +42,7 @@ pub(crate) fn write_value(
         (Some(json), _) => out.extend_from_slice(&json.text),
         // The text is copied, because parsing would round numbers.
         (None, Some(bytes)) if serde_json::from_slice::<&RawValue>(bytes).is_ok() => {
-            out.extend_from_slice(bytes)
+            out.extend_from_slice(bytes);
         }
         (None, _) => json::write(&json_of_bytes(bytes), out),
     }

@@ -109,7 +109,7 @@ impl Page {
             out.extend_from_slice(if index == 0 { b"{\"topic\":" } else { b",{\"topic\":" });
             json::write(&*record.topic, &mut out);
             for part in Part::ALL {
-                _ = write!(out, ",\"{}\":", part.name());
+                drop(write!(out, ",\"{}\":", part.name()));
                 let encoded = schemas.get(index).and_then(|found| found[part as usize].as_ref());
                 match dialect {
                     Some(dialect) => write_value(part.of(record), encoded, dialect, &mut out),
@@ -117,7 +117,7 @@ impl Page {
                 }
             }
             let Record { partition, offset, timestamp, .. } = record;
-            _ = write!(out, r#","partition":{partition},"offset":{offset},"timestamp":{timestamp}"#);
+            drop(write!(out, r#","partition":{partition},"offset":{offset},"timestamp":{timestamp}"#));
             for (at, (name, value)) in record.headers.iter().enumerate() {
                 out.extend_from_slice(if at == 0 { b",\"headers\":[" } else { b"," });
                 json::write(
