@@ -93,7 +93,7 @@ fn settings_of_cruise_controls_reporter_apply_and_self_balancing_is_reported() {
     ]);
     let topic = "strimzi.cruisecontrol.metrics";
     // Broker 1 writes to partition 1.
-    let read = || broker.ottla(&["consume", topic, "--partition", "1", "-f", "%k\\n"]).run().stdout;
+    let read = || broker.ottla(&["consume", &format!("{topic}:1"), "-f", "%k\\n"]).run().stdout;
     until("the broker has written its metrics", || read().lines().any(|key| key == "1"));
     let settings = broker.ottla(&["config", "get", &format!("topic:{topic}"), "-o", "json"]).stdout();
     assert!(settings.contains("7200000"), "{settings}");

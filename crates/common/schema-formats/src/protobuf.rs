@@ -2,29 +2,30 @@
 //!
 //! A schema passes through these steps:
 //!
-//! 1. `input` parses the text with `protox`, or decodes the base64 descriptor.
-//! 2. `link` loads the imports and has `prost-reflect` resolve the type names. `check` guards that step.
-//! 3. `types` flattens the result into the tables that payloads and compatibility checks use.
-//! 4. `build` produces the `tree`, which keeps the file's spelling for `print` and `serialize`.
+//! 1. `input` turns it into a `tree`, which keeps the file's spelling for `print` and `serialize`. It uses `parse` for text, and
+//!    `descriptor` for base64.
+//! 2. `link` loads the `imports`, resolves the type names, and builds the `types`: the tables that payloads and compatibility checks use.
+//! 3. `interpret` completes the options and defaults.
 //!
-//! `prost-reflect` is not safe on hostile input: it parses option values and `Any` with unlimited recursion, is quadratic in reserved
-//! ranges and option locations, and panics on some invalid descriptors. So it sees only checked files without options, and never a
-//! payload.
+//! No library does this, because they all enforce the rules of `protoc`, which many schemas in Confluent's registry break.
 
-mod build;
 mod builtin;
-mod check;
 mod compare;
 mod decode;
+mod descriptor;
 mod encode;
 mod fields;
+mod imports;
 mod input;
+mod interpret;
 mod layout;
 mod lexer;
 mod link;
 mod literal;
+mod names;
 mod normalize;
 mod options;
+mod parse;
 mod print;
 mod serialize;
 mod shape;
@@ -33,13 +34,14 @@ mod tests;
 mod tree;
 mod types;
 mod validate;
+mod walk;
 mod wire;
 
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use prost_reflect::prost_types::field_descriptor_proto::Type;
 
-use self::input::{Input, Origin};
+use self::input::Input;
 use self::types::Types;
 use crate::comparison::Comparison;
 use crate::error::{PayloadError, SchemaError};
@@ -71,15 +73,15 @@ impl Schema {
         strictness: Strictness,
     ) -> Result<Self, SchemaError> {
         let input = Input::read(text, strictness)?;
-        let linked = link::link(&input.file, dependencies, strictness)?;
-        let types = Types::new(linked.parent_pool().clone());
-        let file = build::build(&input, linked.file_descriptor_proto(), &types)?;
-        match input.origin {
-            Origin::Text(_) => Ok(Self { file: Box::new(file), types }),
-            // A registry stores text, so a descriptor is accepted only if its text is. That text is never base64.
-            Origin::Descriptor(_) => Self::parse(&print::print(&file), dependencies, strictness)
-                .map_err(|cause| SchemaError(format!("in the text form of the descriptor: {cause}"))),
+        let (mut file, types) = link::link(input.file, dependencies)?;
+        if !input.is_descriptor {
+            interpret::text(&mut file, &types);
+            return Ok(Self { file: Box::new(file), types });
         }
+        interpret::descriptor(&mut file, &types)?;
+        // A registry stores text, so a descriptor is accepted only if its text is. That text is never base64.
+        Self::parse(&print::print(&file), dependencies, strictness)
+            .map_err(|cause| SchemaError(format!("in the text form of the descriptor: {cause}")))
     }
 
     pub(crate) fn stored_text(&self) -> String {
@@ -142,7 +144,7 @@ impl Schema {
 
     pub(crate) fn layout(&self, message_path: &[u32]) -> Layout {
         let message = self.message(message_path);
-        message.map_or(Layout::Value(Vec::new()), |message| layout::layout(&message.descriptor))
+        message.map_or(Layout::Value(Vec::new()), |message| layout::layout(&self.types, message))
     }
 
     pub(crate) fn shape(&self, message_path: &[u32]) -> Result<Shape, PayloadError> {
@@ -163,7 +165,8 @@ impl Schema {
         let is_first = std::ptr::eq(message, self.message(&[])?);
         let is_ambiguous = |names: &[&str]| {
             // An object whose only member has the name of a message would be taken for that message.
-            let is_namesake = |other: &types::Message| names == [other.descriptor.name()];
+            let is_namesake =
+                |other: &types::Message| names.iter().copied().eq(other.name().rsplit('.').next());
             self.message_with_fields(names).is_some_and(|name| name != message.name())
                 || self.find_message(&self.file.definitions, &is_namesake).is_some()
         };
@@ -172,13 +175,7 @@ impl Schema {
 
     /// Returns the full name of the first message that has all these fields.
     pub(crate) fn message_with_fields(&self, names: &[&str]) -> Option<&str> {
-        let has_fields = |message: &types::Message| {
-            names.iter().all(|name| {
-                message.field_named(name).is_some()
-                    || message.descriptor.get_field_by_json_name(name).is_some()
-                    || message.descriptor.get_extension_by_json_name(name).is_some()
-            })
-        };
+        let has_fields = |message: &types::Message| names.iter().all(|name| message.member(name).is_some());
         self.find_message(&self.file.definitions, &has_fields).map(types::Message::name)
     }
 
@@ -212,8 +209,7 @@ impl Schema {
         let (first, rest) = path.split_first()?;
         let (mut message, mut has_group) = (self.message(&[*first]).ok()?, false);
         for index in rest {
-            let nested =
-                self.types.message(message.descriptor.child_messages().nth(*index as usize)?.full_name())?;
+            let nested = &self.types.messages[(*message.nested.get(*index as usize)?)?];
             has_group |= message.fields.iter().any(|field| {
                 field.kind == Type::Group && std::ptr::eq(&self.types.messages[field.target], nested)
             });

@@ -90,7 +90,7 @@ impl Check<'_> {
     }
 
     fn fields(&mut self, reader: &Message, writer: &Message) {
-        for field in own_fields(reader) {
+        for field in reader.own_fields() {
             let (path, number) = (path(reader, field), field.number);
             let written = own_field(writer, number);
             if field.is_required() && written.is_none_or(|written| written.oneof.is_some()) {
@@ -111,7 +111,8 @@ impl Check<'_> {
                 self.field(&path, field, written, reader.oneof_name(field) == writer.oneof_name(written));
             }
         }
-        for written in own_fields(writer)
+        for written in writer
+            .own_fields()
             .filter(|field| field.is_required() && own_field(reader, field.number).is_none())
         {
             let description =
@@ -202,21 +203,17 @@ impl Check<'_> {
     }
 
     fn enums(&mut self, reader: usize, writer: usize) {
-        let (reader_enum, writer_enum) =
-            (&self.reader.enums[reader].descriptor, &self.writer.enums[writer].descriptor);
-        if reader_enum.full_name() != writer_enum.full_name() || !self.compared_enums.insert(writer) {
+        let reader_enum = &self.reader.enums[reader];
+        let writer_enum = &self.writer.enums[writer];
+        if reader_enum.name != writer_enum.name || !self.compared_enums.insert(writer) {
             return;
         }
-        for written in writer_enum.values() {
-            if let Some(value) = reader_enum.get_value_by_name(written.name())
-                && value.number() != written.number()
+        for (name, _) in &writer_enum.values {
+            if let Some((number, written)) = reader_enum.number(name).zip(writer_enum.number(name))
+                && number != written
             {
-                let path = format!("{}.{}", reader_enum.full_name(), value.name());
-                let description = format!(
-                    "the value is {} in the reader and {} in the writer",
-                    value.number(),
-                    written.number()
-                );
+                let path = format!("{}.{name}", reader_enum.name);
+                let description = format!("the value is {number} in the reader and {written} in the writer");
                 self.warn("ENUM_VALUE_RENUMBERED", &path, description, "keep the value's number");
             }
         }
@@ -226,7 +223,7 @@ impl Check<'_> {
         // For each oneof of the reader: its fields that the writer has outside any oneof, and the writer's oneofs of the others.
         let mut oneofs = BTreeMap::<&str, (Vec<&str>, BTreeSet<&str>)>::new();
         let mut oneof_of = HashMap::new();
-        for field in own_fields(reader) {
+        for field in reader.own_fields() {
             let Some(name) = reader.oneof_name(field) else { continue };
             oneof_of.insert(field.number, name);
             let (moved, sources) = oneofs.entry(name).or_default();
@@ -236,7 +233,7 @@ impl Check<'_> {
                 None => {}
             }
         }
-        for written in own_fields(writer) {
+        for written in writer.own_fields() {
             if let Some(name) = writer.oneof_name(written)
                 && oneofs.contains_key(name)
                 && oneof_of.get(&written.number) != Some(&name)
@@ -274,7 +271,7 @@ impl Check<'_> {
     fn reserved(&mut self, reader: &Message, writer: &tree::Message) {
         let reserved =
             NumberSet::new(writer.reserved.iter().flat_map(|statement| statement.ranges.iter().cloned()));
-        for field in own_fields(reader).filter(|field| reserved.contains(field.number as i32)) {
+        for field in reader.own_fields().filter(|field| reserved.contains(field.number as i32)) {
             let description = format!(
                 "the writer reserves number {}, so older records may hold a removed field's values under it",
                 field.number
@@ -291,10 +288,6 @@ impl Check<'_> {
     fn warn(&mut self, kind: &'static str, path: &str, description: String, remedy: &str) {
         self.result.warn(Difference { kind, path: path.to_owned(), description, remedy: remedy.to_owned() });
     }
-}
-
-fn own_fields(message: &Message) -> impl Iterator<Item = &Field> {
-    message.fields.iter().filter(|field| !field.is_extension())
 }
 
 fn own_field(message: &Message, number: u32) -> Option<&Field> {

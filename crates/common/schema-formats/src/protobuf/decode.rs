@@ -6,8 +6,8 @@ use std::collections::BTreeMap;
 use prost_reflect::prost_types::field_descriptor_proto::Type;
 
 use super::fields::{Fields, Run, values};
-use super::tree::camel_case;
-use super::types::{Field, Message, Types};
+use super::names::camel_case;
+use super::types::{Field, Message, NULL_VALUE, Types};
 use super::wire::{DEPTH_MAX, Malformed, Raw, TOO_DEEP};
 use crate::error::PayloadError;
 use crate::value::{Event, Scalar, Visitor, Walked, emit, outcome};
@@ -214,7 +214,7 @@ impl Decoder<'_> {
         if let Some(message) = types.message_of(field) {
             return self.message(message, Fields::split(message, parts)?, depth + 1);
         }
-        let mut raw = Raw::default();
+        let mut raw = types.absent(field);
         for part in parts {
             raw = part?;
         }
@@ -224,9 +224,7 @@ impl Decoder<'_> {
             Type::Bool => Scalar::Bool(raw.bits != 0),
             Type::Float => Scalar::Float(f32::from_bits(raw.bits as u32)),
             Type::Double => Scalar::Double(f64::from_bits(raw.bits)),
-            Type::Enum if types.enums[field.target].descriptor.full_name() == "google.protobuf.NullValue" => {
-                Scalar::Null
-            }
+            Type::Enum if *types.enums[field.target].name == *NULL_VALUE => Scalar::Null,
             Type::Enum if let Some(name) = types.enums[field.target].names.get(&(raw.bits as i32)) => {
                 Scalar::String(name)
             }

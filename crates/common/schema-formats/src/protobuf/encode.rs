@@ -1,37 +1,245 @@
 //! Converts Protobuf's JSON mapping to a payload. Fields go by their `.proto` names or their JSON names.
 
-use std::collections::HashSet;
+use std::borrow::Cow;
+use std::collections::{BTreeMap, HashSet};
 
+use base64::engine::{DecodePaddingMode, GeneralPurpose, GeneralPurposeConfig};
+use base64::{Engine as _, alphabet};
 use prost_reflect::prost::Message as _;
-use prost_reflect::{DynamicMessage, Kind, MessageDescriptor};
+use prost_reflect::prost_types::field_descriptor_proto::Type;
+use prost_reflect::{DescriptorPool, DynamicMessage};
 use serde_json::{Map, Value};
 
 use super::decode::is_well_known;
-use super::types::{Message, Types};
-use super::validate::validate;
-use super::wire::{DEPTH_MAX, TOO_DEEP};
+use super::types::{Field, Message, NULL_VALUE, Types};
+use super::validate::{PATH_NAMES_MAX, validate};
+use super::wire::{DEPTH_MAX, Raw, TOO_DEEP, WireType, Writer};
 use crate::error::PayloadError;
 use crate::json::Json;
 
 /// Number of field names that an error lists.
 const NAMES_LISTED_MAX: usize = 20;
 
+const BASE64: GeneralPurpose = GeneralPurpose::new(
+    &alphabet::STANDARD,
+    GeneralPurposeConfig::new()
+        .with_decode_allow_trailing_bits(true)
+        .with_decode_padding_mode(DecodePaddingMode::Indifferent),
+);
+
 pub(super) fn encode(types: &Types, message: &Message, json: &Json) -> Result<Vec<u8>, PayloadError> {
-    let value =
-        &to_value(json, 0).map_err(|problem| PayloadError(format!("{}: {problem}", message.name())))?;
-    // `prost-reflect` would encode such an extension with the type of the other one, and panic.
-    if let Some(name) = find_key(value, &types.shadowed_extensions()) {
-        return Err(PayloadError(format!(
-            "{name}: another extension has the same number: renumber one of them"
-        )));
-    }
-    let payload = match DynamicMessage::deserialize(message.descriptor.clone(), value) {
-        Ok(converted) => converted.encode_to_vec(),
-        Err(error) => return Err(explain(&message.descriptor, value, message.name(), &error)),
-    };
-    // The conversion does not check required fields or nesting.
+    let payload = Encoder(types).message(message, json, 0).map_err(|Failure { path, problem }| {
+        let omitted = if path.len() > PATH_NAMES_MAX { ".(...)" } else { "" };
+        let path: String = path.into_iter().take(PATH_NAMES_MAX).rev().collect();
+        PayloadError(format!("{}{omitted}{path}: {problem}", message.name()))
+    })?;
+    // The conversion does not check required fields.
     validate(types, message, &payload)?;
     Ok(payload)
+}
+
+struct Failure {
+    /// Steps such as `.name` and `[3]`, from the innermost outwards.
+    path: Vec<String>,
+    problem: String,
+}
+
+impl<T: Into<String>> From<T> for Failure {
+    fn from(problem: T) -> Self {
+        Self { path: Vec::new(), problem: problem.into() }
+    }
+}
+
+impl Failure {
+    fn within(mut self, step: String) -> Self {
+        self.path.push(step);
+        self
+    }
+}
+
+/// One value, as [`Raw`] but with its bytes owned.
+struct Encoded<'a> {
+    bits: u64,
+    bytes: Cow<'a, [u8]>,
+}
+
+impl Encoded<'_> {
+    fn raw(&self) -> Raw<'_> {
+        Raw { bits: self.bits, bytes: &self.bytes }
+    }
+}
+
+struct Encoder<'a>(&'a Types);
+
+impl Encoder<'_> {
+    fn message(&self, message: &Message, json: &Json, depth: usize) -> Result<Vec<u8>, Failure> {
+        if depth > DEPTH_MAX {
+            return Err(TOO_DEEP.into());
+        }
+        let members = || json.as_object().ok_or("expected an object");
+        match message.name() {
+            "google.protobuf.Any" => self.any(json, members()?, depth),
+            name if is_well_known(name) => Ok(well_known(name, json)?),
+            _ => self.members(message, members()?.iter(), depth),
+        }
+    }
+
+    fn members<'j>(
+        &self,
+        message: &Message,
+        members: impl Iterator<Item = &'j (String, Json)>,
+        depth: usize,
+    ) -> Result<Vec<u8>, Failure> {
+        let mut fields = BTreeMap::new();
+        let mut oneofs = HashSet::new();
+        for (name, json) in members {
+            let field = message.member(name).ok_or_else(|| unknown_field(message, name))?;
+            if *json == Json::Null && !self.takes_null(field) {
+                continue;
+            }
+            if field.oneof.is_some_and(|oneof| !oneofs.insert(oneof)) {
+                let oneof = message.oneof_name(field).unwrap_or_default();
+                return Err(format!("multiple fields provided for oneof '{oneof}'").into());
+            }
+            fields.insert(field.number, (field, name, json));
+        }
+        let mut out = Writer::default();
+        for (field, name, json) in fields.into_values() {
+            self.field(&mut out, field, json, depth).map_err(|it| it.within(format!(".{name:.100}")))?;
+        }
+        Ok(out.0)
+    }
+
+    /// Returns whether `null` is a value of the field, and not its absence.
+    fn takes_null(&self, field: &Field) -> bool {
+        !field.is_repeated() && ["google.protobuf.Value", NULL_VALUE].contains(&&*self.0.type_name(field))
+    }
+
+    fn any(&self, json: &Json, members: &[(String, Json)], depth: usize) -> Result<Vec<u8>, Failure> {
+        let mut out = Writer::default();
+        if members.is_empty() {
+            return Ok(out.0);
+        }
+        let url =
+            json.get("@type").and_then(Json::as_str).ok_or("expected a type URL as the member @type")?;
+        let message = url.rsplit_once('/').and_then(|(_, name)| self.0.message(name));
+        let message = message.ok_or_else(|| format!("the schema does not define the type {url:.100}"))?;
+        let value = if is_well_known(message.name()) {
+            let value = json.get("value").filter(|_| members.len() == 2);
+            self.message(message, value.ok_or("expected only the members @type and value")?, depth + 1)?
+        } else {
+            self.members(message, members.iter().filter(|(name, _)| name != "@type"), depth + 1)?
+        };
+        out.string(1, url);
+        if !value.is_empty() {
+            out.bytes(2, &value);
+        }
+        Ok(out.0)
+    }
+
+    fn field(&self, out: &mut Writer, field: &Field, json: &Json, depth: usize) -> Result<(), Failure> {
+        if let Some((key, value)) = self.0.map_of(field) {
+            for (name, json) in json.as_object().ok_or("expected an object")? {
+                let entry = self.entry((key, name), (value, json), depth);
+                out.bytes(field.number, &entry.map_err(|it| it.within(format!("[{name:.100}]")))?);
+            }
+            return Ok(());
+        }
+        let wire_type = WireType::of(field.kind);
+        if !field.is_repeated() {
+            let value = self.value(field, json, depth)?;
+            let is_implied = value.raw() == Raw::default() && self.0.absent(field) == Raw::default();
+            if field.has_presence || !is_implied {
+                out.field(field.number, wire_type, value.raw());
+            }
+            return Ok(());
+        }
+        let mut packed = Writer::default();
+        for (index, item) in json.as_array().ok_or("expected an array")?.iter().enumerate() {
+            let value = self.value(field, item, depth).map_err(|it| it.within(format!("[{index}]")))?;
+            if field.is_packed {
+                packed.value(wire_type, value.raw());
+            } else {
+                out.field(field.number, wire_type, value.raw());
+            }
+        }
+        if !packed.0.is_empty() {
+            out.bytes(field.number, &packed.0);
+        }
+        Ok(())
+    }
+
+    fn entry(&self, key: (&Field, &str), value: (&Field, &Json), depth: usize) -> Result<Vec<u8>, Failure> {
+        let (key_field, name) = key;
+        let (value_field, json) = value;
+        let key = match name.parse() {
+            Ok(flag) if key_field.kind == Type::Bool => Json::Bool(flag),
+            _ => name.into(),
+        };
+        let mut out = Writer::default();
+        self.field(&mut out, key_field, &key, depth + 1)?;
+        self.field(&mut out, value_field, json, depth + 1)?;
+        Ok(out.0)
+    }
+
+    fn value<'j>(&self, field: &Field, json: &'j Json, depth: usize) -> Result<Encoded<'j>, Failure> {
+        let types = self.0;
+        if let Some(message) = types.message_of(field) {
+            return Ok(Encoded { bits: 0, bytes: self.message(message, json, depth + 1)?.into() });
+        }
+        let value = match (field.kind, json) {
+            (Type::String, Json::String(text)) => Some(Encoded { bits: 0, bytes: text.as_bytes().into() }),
+            (Type::Bytes, Json::String(text)) => {
+                let bytes = BASE64.decode(text.replace('-', "+").replace('_', "/"));
+                Some(Encoded { bits: 0, bytes: bytes.map_err(|_| "expected bytes in base64")?.into() })
+            }
+            _ => self.bits(field, json).map(|bits| Encoded { bits, bytes: Cow::Borrowed(&[]) }),
+        };
+        value.ok_or_else(|| {
+            format!("{:.100} is not a valid {}", json.to_string(), types.type_name(field)).into()
+        })
+    }
+
+    fn bits(&self, field: &Field, json: &Json) -> Option<u64> {
+        let integer = match (field.kind, json) {
+            (Type::Bool, Json::Bool(value)) => return Some((*value).into()),
+            (Type::Bool | Type::String | Type::Bytes, _) => return None,
+            // Only a string can stand for infinity, so such a number is out of range.
+            (Type::Float, Json::Number(text) | Json::String(text)) => {
+                let float = text.parse::<f32>().ok().filter(|it| it.is_finite() || json.as_str().is_some());
+                return float.map(|float| float.to_bits().into());
+            }
+            (Type::Double, Json::Number(text) | Json::String(text)) => {
+                let float = text.parse::<f64>().ok().filter(|it| it.is_finite() || json.as_str().is_some());
+                return float.map(f64::to_bits);
+            }
+            (Type::Enum, Json::Null) if *self.0.enums[field.target].name == *NULL_VALUE => 0,
+            (Type::Enum, Json::String(name)) => self.0.enums[field.target].number(name)?.into(),
+            (_, Json::String(text)) => text.parse().ok()?,
+            (_, Json::Number(text)) => {
+                let number = number(text)?;
+                let whole =
+                    || number.as_f64().filter(|float| float.fract() == 0.0).map(|float| float as i128);
+                number.as_number()?.as_i128().or_else(whole)?
+            }
+            _ => return None,
+        };
+        Raw::of_integer(field.kind, integer).map(|raw| raw.bits)
+    }
+}
+
+fn unknown_field(message: &Message, name: &str) -> Failure {
+    let names: Vec<_> = message.own_fields().take(NAMES_LISTED_MAX).map(|field| &*field.name).collect();
+    let more = if message.own_fields().count() > names.len() { ", ..." } else { "" };
+    let problem = format!("no such field; the fields are: {}{more}", names.join(", "));
+    Failure::from(problem).within(format!(".{name:.100}"))
+}
+
+/// Encodes a message that has a JSON form of its own, such as a `Timestamp`.
+fn well_known(name: &str, json: &Json) -> Result<Vec<u8>, String> {
+    let descriptor = DescriptorPool::global().get_message_by_name(name).ok_or("the type is unknown")?;
+    let message = DynamicMessage::deserialize(descriptor, to_value(json, 0)?);
+    Ok(message.map_err(|error| format!("{:.200}", error.to_string()))?.encode_to_vec())
 }
 
 /// Converts the tree for `prost-reflect`. The parser of `serde_json` could be off by one in the last place of a float.
@@ -66,68 +274,4 @@ fn number(text: &str) -> Option<Value> {
         Ok(0) if float.is_sign_positive() => Some(0.into()),
         _ => Some(float.into()),
     }
-}
-
-fn find_key<'a>(value: &'a Value, keys: &HashSet<String>) -> Option<&'a String> {
-    match value {
-        Value::Array(items) => items.iter().find_map(|item| find_key(item, keys)),
-        Value::Object(members) => members
-            .iter()
-            .find_map(|(key, member)| if keys.contains(key) { Some(key) } else { find_key(member, keys) }),
-        _ => None,
-    }
-}
-
-fn conversion_error(message: &MessageDescriptor, value: &Value) -> Option<serde_json::Error> {
-    DynamicMessage::deserialize(message.clone(), value).err()
-}
-
-/// Finds the field that caused `error`, which `prost-reflect` does not name, by converting the members one at a time.
-fn explain(
-    message: &MessageDescriptor,
-    value: &Value,
-    path: &str,
-    error: &serde_json::Error,
-) -> PayloadError {
-    let members = value.as_object().filter(|_| !is_well_known(message.full_name()));
-    for (name, member) in members.into_iter().flatten() {
-        let alone = Value::Object(Map::from_iter([(name.clone(), member.clone())]));
-        let Some(error) = conversion_error(message, &alone) else { continue };
-        let path = format!("{path}.{name:.100}");
-        let Some(field) = message.get_field_by_json_name(name).or_else(|| message.get_field_by_name(name))
-        else {
-            if message.get_extension_by_json_name(name).is_some() {
-                return failure(&path, &error);
-            }
-            let names: Vec<_> =
-                message.fields().take(NAMES_LISTED_MAX).map(|field| field.name().to_owned()).collect();
-            let more = if message.fields().len() > names.len() { ", ..." } else { "" };
-            return PayloadError(format!(
-                "{path}: no such field; the fields are: {}{more}",
-                names.join(", ")
-            ));
-        };
-        let (kind, elements): (_, Vec<_>) = match (field.kind(), member) {
-            (Kind::Message(entry), Value::Object(entries)) if field.is_map() => {
-                let elements = entries.iter().map(|(key, value)| (format!("[{key:.100}]"), value));
-                (entry.map_entry_value_field().kind(), elements.collect())
-            }
-            (kind, Value::Array(items)) if field.is_list() => {
-                (kind, items.iter().enumerate().map(|(index, item)| (format!("[{index}]"), item)).collect())
-            }
-            _ if field.is_map() || field.is_list() => return failure(&path, &error),
-            (kind, single) => (kind, vec![(String::new(), single)]),
-        };
-        let Kind::Message(inner) = kind else { return failure(&path, &error) };
-        let explained = elements.into_iter().find_map(|(position, element)| {
-            let error = conversion_error(&inner, element)?;
-            Some(explain(&inner, element, &format!("{path}{position}"), &error))
-        });
-        return explained.unwrap_or_else(|| failure(&path, &error));
-    }
-    failure(path, error)
-}
-
-fn failure(path: &str, error: &serde_json::Error) -> PayloadError {
-    PayloadError(format!("{path}: {:.200}", error.to_string()))
 }

@@ -6,9 +6,10 @@ use base64::Engine;
 use base64::prelude::BASE64_STANDARD_NO_PAD;
 use prost_reflect::prost::Message;
 use prost_reflect::prost_types::FileDescriptorProto;
-use prost_reflect::prost_types::source_code_info::Location;
 
-use super::lexer::{self, Lexer, Token};
+use super::descriptor::{self, EncodedOptions};
+use super::parse::parse;
+use super::tree::File;
 use super::wire::{self, Malformed, WireType};
 use crate::error::SchemaError;
 use crate::source::Strictness;
@@ -20,70 +21,39 @@ const PATH_LENGTH_MAX: usize = 2 * 33;
 
 /// A file whose type names are not yet resolved.
 #[derive(Debug)]
-pub(super) struct Input<'a> {
-    pub(super) file: FileDescriptorProto,
-    pub(super) origin: Origin<'a>,
+pub(super) struct Input {
+    pub(super) file: File,
+    pub(super) is_descriptor: bool,
 }
 
-/// The details that `FileDescriptorProto` drops, by path. A path alternates field numbers of `descriptor.proto` and list indexes.
-#[derive(Debug)]
-pub(super) enum Origin<'a> {
-    Text(Spans<'a>),
-    /// The encoded options, including the custom ones.
-    Descriptor(HashMap<Vec<i32>, Vec<u8>>),
-}
-
-impl<'a> Input<'a> {
-    pub(super) fn read(text: &'a str, strictness: Strictness) -> Result<Self, SchemaError> {
+impl Input {
+    pub(super) fn read(text: &str, strictness: Strictness) -> Result<Self, SchemaError> {
         // Clients send a file's mark within their JSON, so stored schemas have it too.
         let text = text.trim_start_matches('\u{feff}');
         if !is_base64(text) {
-            return Self::from_text(text, strictness);
+            return Ok(Self { file: parse(text, strictness)?, is_descriptor: false });
         }
-        Self::from_base64(text.trim()).map_err(|cause| {
+        let (proto, options) = decode(text.trim()).map_err(|cause| {
             SchemaError(format!(
                 "failed to read the schema as a base64 descriptor: {cause}: send .proto text or a FileDescriptorProto"
             ))
-        })
-    }
-
-    fn from_text(text: &'a str, strictness: Strictness) -> Result<Self, SchemaError> {
-        lexer::check_limits(text, strictness)?;
-        if Lexer(text).next() == Some(Token::Word("edition")) {
-            return Err(SchemaError("Protobuf editions are not supported: use proto2 or proto3".to_owned()));
-        }
-        let parsed = protox::file::File::from_source("", text).map_err(|error| {
-            // Only the debug form has the position, as `FILE:LINE:COLUMN: `.
-            let message = format!("{error:?}");
-            let position = message.strip_prefix(':').and_then(|rest| rest.split_once(": "));
-            SchemaError(
-                match position.and_then(|(position, cause)| Some((position.split_once(':')?, cause))) {
-                    Some(((line, column), cause)) => format!("line {line}, column {column}: {cause:.300}"),
-                    None => format!("{message:.300}"),
-                },
-            )
         })?;
-        let mut file = FileDescriptorProto::from(parsed);
-        let mut locations = file.source_code_info.take().unwrap_or_default().location;
-        locations.sort_by(|left, right| left.path.cmp(&right.path));
-        let line_starts = [0].into_iter().chain(text.match_indices('\n').map(|(at, _)| at + 1)).collect();
-        Ok(Self { file, origin: Origin::Text(Spans { text, line_starts, locations }) })
+        Ok(Self { file: descriptor::convert(&proto, &options).map_err(SchemaError)?, is_descriptor: true })
     }
+}
 
-    fn from_base64(text: &str) -> Result<Self, String> {
-        let digits = text.replace(['\r', '\n'], "");
-        let bytes =
-            BASE64_STANDARD_NO_PAD.decode(digits.trim_end_matches('=')).map_err(|_| "invalid base64")?;
-        let mut scan = Scan::default();
-        scan.declaration(Declaration::File, &bytes)?;
-        let mut file = FileDescriptorProto::decode(bytes.as_slice())
-            .map_err(|error| format!("{:.200}", error.to_string()))?;
-        file.source_code_info = None;
-        if file == FileDescriptorProto::default() {
-            return Err("it declares nothing".to_owned());
-        }
-        Ok(Self { file, origin: Origin::Descriptor(scan.options) })
+fn decode(text: &str) -> Result<(FileDescriptorProto, EncodedOptions), String> {
+    let digits = text.replace(['\r', '\n'], "");
+    let bytes = BASE64_STANDARD_NO_PAD.decode(digits.trim_end_matches('=')).map_err(|_| "invalid base64")?;
+    let mut scan = Scan::default();
+    scan.declaration(Declaration::File, &bytes)?;
+    let mut file = FileDescriptorProto::decode(bytes.as_slice())
+        .map_err(|error| format!("{:.200}", error.to_string()))?;
+    file.source_code_info = None;
+    if file == FileDescriptorProto::default() {
+        return Err("it declares nothing".to_owned());
     }
+    Ok((file, scan.options))
 }
 
 /// Returns whether a text is a descriptor. Every statement has a semicolon or a brace, and no descriptor starts like a comment.
@@ -91,45 +61,6 @@ pub(super) fn is_base64(text: &str) -> bool {
     let text = text.trim_start_matches('\u{feff}').trim();
     text.starts_with(|first| first != '/')
         && text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"+/=\r\n".contains(&byte))
-}
-
-/// The positions of a text's declarations.
-#[derive(Debug)]
-pub(super) struct Spans<'a> {
-    text: &'a str,
-    line_starts: Vec<usize>,
-    /// Sorted by path.
-    locations: Vec<Location>,
-}
-
-impl<'a> Spans<'a> {
-    /// Returns the text of the declaration at `path`.
-    pub(super) fn text(&self, path: &[i32]) -> Option<&'a str> {
-        let (start, end) = self.all(path).next()?;
-        self.text.get(start..end)
-    }
-
-    /// Returns, for each element of the list at `path`, the offset of the statement that declares it.
-    pub(super) fn statements(&self, path: &[i32], count: usize) -> Vec<usize> {
-        let mut starts: Vec<_> = self.all(path).map(|(start, _)| start).collect();
-        starts.sort_unstable();
-        let statement = |index| {
-            let (element, _) = self.all(&[path, &[index]].concat()).next()?;
-            starts[..starts.partition_point(|start| *start <= element)].last().copied()
-        };
-        (0..).take(count).map(|index| statement(index).unwrap_or(0)).collect()
-    }
-
-    fn all(&self, path: &[i32]) -> impl Iterator<Item = (usize, usize)> {
-        let first = self.locations.partition_point(|location| location.path.as_slice() < path);
-        let offset = |line: i32, column: i32| Some(self.line_starts.get(line as usize)? + column as usize);
-        let matching = self.locations[first..].iter().take_while(move |location| location.path == path);
-        matching.filter_map(move |location| match location.span[..] {
-            [line, start, end] => offset(line, start).zip(offset(line, end)),
-            [start_line, start, end_line, end] => offset(start_line, start).zip(offset(end_line, end)),
-            _ => None,
-        })
-    }
 }
 
 /// The messages of `descriptor.proto` that describe a declaration.
@@ -177,7 +108,7 @@ impl Declaration {
 struct Scan {
     path: Vec<i32>,
     declarations: usize,
-    options: HashMap<Vec<i32>, Vec<u8>>,
+    options: EncodedOptions,
 }
 
 impl Scan {

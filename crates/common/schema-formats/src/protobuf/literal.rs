@@ -8,52 +8,62 @@ use super::tree::Value;
 /// Maximum nesting of an option's value.
 pub(super) const OPTION_DEPTH_MAX: usize = 32;
 
-/// Parses `name = value` or `option name = value;`. Returns `None` if the value is malformed or nested too deeply.
-pub(super) fn parse_option(text: &str) -> Option<(String, Value)> {
-    let mut lexer = Lexer(text);
-    if text.ends_with(';') {
-        lexer.next();
-    }
-    let name = name_until(&mut lexer, '=')?;
-    Some((name, value(&mut lexer, 0)?))
+/// Parses `name = value`. Returns `None` if it is malformed or nested too deeply.
+pub(super) fn parse_option(lexer: &mut Lexer<'_>) -> Option<(String, Value)> {
+    let name = name(lexer).filter(|_| lexer.take_symbol('='))?;
+    Some((name, value(lexer, 0)?))
 }
 
-pub(super) fn parse_value(text: &str) -> Option<Value> {
-    value(&mut Lexer(text), 0)
-}
-
-fn name_until(lexer: &mut Lexer<'_>, end: char) -> Option<String> {
+/// Parses the name of an option or of a field in its value, such as `(rules).length` or `[shop.note]`.
+fn name(lexer: &mut Lexer<'_>) -> Option<String> {
     let mut name = String::new();
     loop {
-        match lexer.next()? {
-            Token::Symbol(symbol) if symbol == end => return Some(name),
-            Token::Symbol(symbol @ ('(' | ')' | '/')) => name.push(symbol),
-            Token::Word(word) => name.push_str(word),
+        name += &match lexer.next()? {
+            Token::Word(word) => word.to_owned(),
+            Token::Symbol('(') => format!("({})", name_until(lexer, ')')?),
+            Token::Symbol('[') => format!("[{}]", name_until(lexer, ']')?),
             _ => return None,
+        };
+        if !lexer.continues(&name) {
+            return Some(name);
         }
     }
 }
 
-/// Parses a value. `depth` is the number of enclosing messages.
+/// Parses the name of an extension, or a type URL.
+fn name_until(lexer: &mut Lexer<'_>, end: char) -> Option<String> {
+    let mut parts = Vec::new();
+    loop {
+        let first = lexer.word()?;
+        parts.push(lexer.dotted(first));
+        if !lexer.take_symbol('/') {
+            return lexer.take_symbol(end).then(|| parts.join("/"));
+        }
+    }
+}
+
+/// Parses a value. `depth` is the number of enclosing messages, and of lists in lists.
 fn value(lexer: &mut Lexer<'_>, depth: usize) -> Option<Value> {
-    match lexer.next()? {
-        Token::Word(word) => Some(Value::Literal(word.to_owned())),
-        Token::Symbol('-') => match lexer.next()? {
-            Token::Word(word) => Some(Value::Literal(format!("-{word}"))),
+    match lexer.peek()? {
+        Token::Word(_) => lexer.signed_word().map(Value::Literal),
+        Token::Quoted(_) => parse_text(lexer).map(Value::Text),
+        Token::Symbol(_) => match lexer.next()? {
+            Token::Symbol('{') => message(lexer, '}', depth + 1),
+            Token::Symbol('<') => message(lexer, '>', depth + 1),
+            Token::Symbol('[') => list(lexer, depth),
             _ => None,
         },
-        Token::Quoted(first) => {
-            let mut bytes = unescape(first)?;
-            while let Some(Token::Quoted(next)) = lexer.peek() {
-                bytes.extend(unescape(next)?);
-                lexer.next();
-            }
-            Some(Value::Text(bytes))
-        }
-        Token::Symbol('{') => message(lexer, '}', depth + 1),
-        Token::Symbol('<') => message(lexer, '>', depth + 1),
-        Token::Symbol(_) => None,
     }
+}
+
+/// Parses a string. Adjacent ones are joined.
+pub(super) fn parse_text(lexer: &mut Lexer<'_>) -> Option<Vec<u8>> {
+    let mut bytes = None;
+    while let Some(Token::Quoted(next)) = lexer.peek() {
+        bytes.get_or_insert_with(Vec::new).extend(unescape(next)?);
+        lexer.next();
+    }
+    bytes
 }
 
 fn message(lexer: &mut Lexer<'_>, end: char, depth: usize) -> Option<Value> {
@@ -63,13 +73,9 @@ fn message(lexer: &mut Lexer<'_>, end: char, depth: usize) -> Option<Value> {
     let mut fields: Vec<(String, Value)> = Vec::new();
     let mut positions = HashMap::new();
     while !lexer.take_symbol(end) {
-        let name = match lexer.next()? {
-            Token::Word(word) => word.to_owned(),
-            Token::Symbol('[') => format!("[{}]", name_until(lexer, ']')?),
-            _ => return None,
-        };
+        let name = name(lexer)?;
         lexer.take_symbol(':');
-        let value = if lexer.take_symbol('[') { list(lexer, depth)? } else { value(lexer, depth)? };
+        let value = value(lexer, depth)?;
         if !lexer.take_symbol(',') {
             lexer.take_symbol(';');
         }
@@ -88,9 +94,13 @@ fn message(lexer: &mut Lexer<'_>, end: char, depth: usize) -> Option<Value> {
 }
 
 fn list(lexer: &mut Lexer<'_>, depth: usize) -> Option<Value> {
+    if depth > OPTION_DEPTH_MAX {
+        return None;
+    }
     let mut items = Vec::new();
     while !lexer.take_symbol(']') {
-        items.push(value(lexer, depth)?);
+        let is_list = lexer.peek() == Some(Token::Symbol('['));
+        items.push(value(lexer, depth + usize::from(is_list))?);
         lexer.take_symbol(',');
     }
     Some(Value::List(items))
@@ -119,29 +129,42 @@ pub(super) fn parse_float(text: &str) -> Option<f64> {
     integer.or_else(|| text.parse().ok()).or_else(|| text.strip_suffix(['f', 'F'])?.parse().ok())
 }
 
-/// Resolves the C-style escapes of a string's content.
+/// Resolves the C-style escapes of a string's content. As in Confluent's parser, an unknown one stands for its character.
 pub(super) fn unescape(mut text: &str) -> Option<Vec<u8>> {
     let mut bytes = Vec::with_capacity(text.len());
     while let Some((plain, escape)) = text.split_once('\\') {
         bytes.extend(plain.as_bytes());
         let first = escape.chars().next()?;
         text = &escape[first.len_utf8()..];
-        match first {
-            '0'..='7' => {
-                text = escape;
-                bytes.push(u8::try_from(take_digits(&mut text, 8, 3)?).ok()?);
+        let character = match first {
+            '0'..='7' | 'x' | 'X' => {
+                let code = if first.is_ascii_digit() {
+                    text = escape;
+                    take_digits(&mut text, 8, 3)?
+                } else {
+                    take_digits(&mut text, 16, 2)?
+                };
+                if let Ok(byte) = u8::try_from(code) {
+                    bytes.push(byte);
+                    continue;
+                }
+                char::from_u32(code)?
             }
-            'x' | 'X' => bytes.push(u8::try_from(take_digits(&mut text, 16, 2)?).ok()?),
-            'u' | 'U' => {
-                let code = take_digits(&mut text, 16, if first == 'u' { 4 } else { 8 })?;
-                bytes.extend(char::from_u32(code)?.encode_utf8(&mut [0; 4]).as_bytes());
-            }
-            '\\' | '\'' | '"' | '?' => bytes.push(first as u8),
-            _ => bytes.push(b"\x07\x08\x0c\n\r\t\x0b"["abfnrtv".find(first)?]),
-        }
+            'u' => take_code_point(&mut text, 4).unwrap_or(first),
+            'U' => take_code_point(&mut text, 8).unwrap_or(first),
+            _ => "abfnrtv".find(first).map_or(first, |index| b"\x07\x08\x0c\n\r\t\x0b"[index].into()),
+        };
+        bytes.extend(character.encode_utf8(&mut [0; 4]).as_bytes());
     }
     bytes.extend(text.as_bytes());
     Some(bytes)
+}
+
+fn take_code_point(text: &mut &str, digit_count: usize) -> Option<char> {
+    let (digits, rest) = text.split_at_checked(digit_count)?;
+    let character = char::from_u32(u32::from_str_radix(digits, 16).ok()?)?;
+    *text = rest;
+    Some(character)
 }
 
 fn take_digits(text: &mut &str, radix: u32, count_max: usize) -> Option<u32> {

@@ -4,12 +4,13 @@ use std::collections::{HashMap, HashSet};
 
 use prost_reflect::prost_types::field_descriptor_proto::Label;
 
+use super::names::{camel_case, map_entry_name, qualify};
 use super::options;
 use super::tree::{
-    Definitions, Enum, Extend, Extensions, Field, File, Message, Options, Reserved, Shape, TypeName, Value,
-    camel_case, map_entry_name, qualify,
+    Definitions, Extend, Extensions, File, Message, Options, Reserved, Shape, TypeName, Value,
 };
 use super::types::Types;
+use super::walk::{Node, walk};
 
 /// Returns the form that `normalize=true` stores. Messages keep their order, because records refer to them by index.
 pub(super) fn normalized(file: &File) -> File {
@@ -37,7 +38,7 @@ fn normalize(mut file: File, collapse: Collapse) -> File {
     file.imports.dedup();
     let scope = if file.package.is_empty() { String::new() } else { format!(".{}", file.package) };
     collapse_maps(&mut file.definitions, &scope, collapse);
-    visit(&mut file, &mut |node| match node {
+    walk(&mut file, &mut |_, node| match node {
         Node::Definitions(definitions) => merge_extends(&mut definitions.extends),
         Node::Message(message) => sort_message(message),
         Node::Enum(declared) => {
@@ -59,11 +60,13 @@ fn normalize(mut file: File, collapse: Collapse) -> File {
 pub(super) fn canonical(file: &File, types: &Types) -> File {
     let mut file = file.clone();
     let mut budget = options::VALUES_MAX;
-    visit(&mut file, &mut |node| match node {
+    walk(&mut file, &mut |_, node| match node {
         Node::Field(field) => {
             field.json_name.take_if(|json_name| *json_name == camel_case(&field.name));
-            if let Some(default) = &mut field.default {
-                default.written.clone_from(&default.canonical);
+            if let Some(default) = &mut field.default
+                && let Some(canonical) = &default.canonical
+            {
+                default.written.clone_from(canonical);
             }
         }
         Node::Options(options) if !options.settings.is_empty() => {
@@ -80,7 +83,7 @@ pub(super) fn canonical(file: &File, types: &Types) -> File {
 /// Removes extensions and custom options. Confluent's own options stay, because clients read tags and rules from them.
 pub(super) fn without_extensions(file: &File) -> File {
     let mut file = file.clone();
-    visit(&mut file, &mut |node| match node {
+    walk(&mut file, &mut |_, node| match node {
         Node::Definitions(definitions) => definitions.extends.clear(),
         Node::Message(message) => message.extensions.clear(),
         Node::Options(options) => options.settings.retain(|setting| {
@@ -116,7 +119,7 @@ fn collapse_maps_of(message: &mut Message, scope: &str, collapse: Collapse) {
                 if field.label == Some(Label::Repeated) && name.full == qualify(&scope, &entry) =>
             {
                 if let Some((key, value)) = entries.remove(&entry) {
-                    field.shape = Shape::Map { key: key.clone(), value: value.clone() };
+                    field.shape = Shape::Map { key: key.clone(), value: value.clone(), entry: name.target };
                     field.label = None;
                     collapsed.insert(entry);
                 }
@@ -201,73 +204,5 @@ fn sort_value(value: &mut Value) {
         }
         Value::List(items) => items.iter_mut().for_each(sort_value),
         Value::Literal(_) | Value::Text(_) => {}
-    }
-}
-
-enum Node<'a> {
-    Definitions(&'a mut Definitions),
-    Message(&'a mut Message),
-    Enum(&'a mut Enum),
-    Field(&'a mut Field),
-    TypeName(&'a mut TypeName),
-    Options(&'a mut Options),
-}
-
-type Visitor<'a> = &'a mut dyn FnMut(Node<'_>);
-
-/// Calls `visitor` for every node, parents first.
-fn visit(file: &mut File, visitor: Visitor<'_>) {
-    visitor(Node::Options(&mut file.options));
-    visit_definitions(&mut file.definitions, visitor);
-    for service in &mut file.services {
-        visitor(Node::Options(&mut service.options));
-        for method in &mut service.methods {
-            visitor(Node::TypeName(&mut method.input));
-            visitor(Node::TypeName(&mut method.output));
-            visitor(Node::Options(&mut method.options));
-        }
-    }
-}
-
-fn visit_definitions(definitions: &mut Definitions, visitor: Visitor<'_>) {
-    visitor(Node::Definitions(definitions));
-    for message in &mut definitions.messages {
-        visit_message(message, visitor);
-    }
-    for declared in &mut definitions.enums {
-        visitor(Node::Enum(declared));
-        visitor(Node::Options(&mut declared.options));
-        for value in &mut declared.values {
-            visitor(Node::Options(&mut value.options));
-        }
-    }
-    for extend in &mut definitions.extends {
-        visitor(Node::TypeName(&mut extend.extendee));
-        visit_fields(&mut extend.fields, visitor);
-    }
-}
-
-fn visit_message(message: &mut Message, visitor: Visitor<'_>) {
-    visitor(Node::Message(message));
-    visitor(Node::Options(&mut message.options));
-    visit_fields(&mut message.fields, visitor);
-    for oneof in &mut message.oneofs {
-        visitor(Node::Options(&mut oneof.options));
-        visit_fields(&mut oneof.fields, visitor);
-    }
-    for extensions in &mut message.extensions {
-        visitor(Node::Options(&mut extensions.options));
-    }
-    visit_definitions(&mut message.definitions, visitor);
-}
-
-fn visit_fields(fields: &mut [Field], visitor: Visitor<'_>) {
-    for field in fields {
-        visitor(Node::Field(field));
-        visitor(Node::Options(&mut field.options));
-        match &mut field.shape {
-            Shape::Plain(name) | Shape::Map { value: name, .. } => visitor(Node::TypeName(name)),
-            Shape::Group(body) => visit_message(body, visitor),
-        }
     }
 }

@@ -2,11 +2,13 @@
 
 use std::sync::LazyLock;
 
-use prost_reflect::DescriptorPool;
 use prost_reflect::prost_types::field_descriptor_proto::Type;
 
+use super::builtin;
+use super::link::link;
 use super::literal::{self, OPTION_DEPTH_MAX};
-use super::tree::{Setting, Value, qualify};
+use super::names::candidates;
+use super::tree::{Setting, Value};
 use super::types::{Field, Message, Types};
 use super::wire::{Malformed, Raw, WireType, Writer};
 
@@ -17,11 +19,13 @@ pub(super) const VALUES_MAX: usize = 100_000;
 const UNINTERPRETED_OPTION: u32 = 999;
 
 /// Defines the standard options for files that do not import `descriptor.proto`.
-static STANDARD: LazyLock<Types> = LazyLock::new(|| Types::new(DescriptorPool::global()));
+static STANDARD: LazyLock<Option<Types>> = LazyLock::new(|| {
+    link(builtin::file("google/protobuf/descriptor.proto")?, &[]).ok().map(|(_, types)| types)
+});
 
 fn options_message<'a>(types: &'a Types, target: &str) -> Option<(&'a Types, &'a Message)> {
     let name = format!("google.protobuf.{target}");
-    let types = if types.position(&name).is_some() { types } else { &STANDARD };
+    let types = if types.position(&name).is_some() { types } else { STANDARD.as_ref()? };
     Some((types, types.message(&name)?))
 }
 
@@ -70,19 +74,7 @@ impl Encoder<'_> {
 
     /// Finds an extension of `message`, searching from the innermost scope outwards.
     fn extension<'m>(&self, message: &'m Message, name: &str) -> Option<&'m Field> {
-        let (mut scope, name) = name.strip_prefix('.').map_or((self.scope, name), |name| ("", name));
-        loop {
-            if let Some(extension) = self.types.pool.get_extension_by_name(&qualify(scope, name))
-                && let Some(field) = message.field(extension.number())
-                && *field.name == *extension.json_name()
-            {
-                return Some(field);
-            }
-            if scope.is_empty() {
-                return None;
-            }
-            scope = scope.rsplit_once('.').map_or("", |(outer, _)| outer);
-        }
+        candidates(self.scope, name).find_map(|full_name| message.field_named(&format!("[{full_name}]")))
     }
 
     fn field(&self, out: &mut Writer, field: &Field, value: &Value) -> Option<()> {
@@ -124,16 +116,13 @@ impl Encoder<'_> {
             Type::Bool if ["true", "True", "t", "1"].contains(&text) => return Some(1),
             Type::Bool => return ["false", "False", "f", "0"].contains(&text).then_some(0),
             Type::String | Type::Bytes | Type::Message | Type::Group => return None,
-            Type::Enum => match self.types.enums[field.target].descriptor.get_value_by_name(text) {
-                Some(value) => value.number().into(),
+            Type::Enum => match self.types.enums[field.target].number(text) {
+                Some(number) => number.into(),
                 None => literal::parse_integer(text)?,
             },
             _ => literal::parse_integer(text)?,
         };
-        let is_zigzag = matches!(field.kind, Type::Sint32 | Type::Sint64);
-        let bits = if is_zigzag { (integer << 1) ^ (integer >> 127) } else { integer } as u64;
-        // A value that is out of the type's range does not survive the round trip.
-        (Raw { bits, bytes: &[] }.integer(field.kind) == integer).then_some(bits)
+        Raw::of_integer(field.kind, integer).map(|raw| raw.bits)
     }
 }
 
@@ -157,7 +146,7 @@ pub(super) fn decode(
     for (field, mut values) in (Decoder { types, budget }).members(message, &[Raw { bits: 0, bytes }], 0)? {
         if field.number != UNINTERPRETED_OPTION {
             for value in &mut values {
-                // `protox` accepts `-inf` only inside braces.
+                // Release 0.5, which may share the cluster, parses `-inf` only inside braces.
                 if matches!(value, Value::Literal(text) if text == "-inf") {
                     *value = Value::Literal("-1e999".to_owned());
                 }

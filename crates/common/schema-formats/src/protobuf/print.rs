@@ -109,7 +109,7 @@ impl Printer {
     }
 
     fn extensions(&mut self, extensions: &Extensions) {
-        // `protox` does not accept options after a single number.
+        // Release 0.5, which may share the cluster, does not parse options after a single number.
         let with_end = !extensions.options.settings.is_empty();
         let ranges: Vec<_> =
             extensions.ranges.iter().map(|range| range_text(range, FIELD_NUMBER_MAX, with_end)).collect();
@@ -127,7 +127,7 @@ impl Printer {
         };
         match &field.shape {
             Shape::Plain(name) => self.put(&[label, &name.written, " ", &field.name]),
-            Shape::Map { key, value } => {
+            Shape::Map { key, value, .. } => {
                 self.put(&["map<", &key.written, ", ", &value.written, "> ", &field.name]);
             }
             Shape::Group(body) => self.put(&[label, "group ", &body.name]),

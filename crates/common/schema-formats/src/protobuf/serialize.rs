@@ -7,9 +7,9 @@ use std::collections::HashSet;
 use prost_reflect::prost_types::field_descriptor_proto::{Label, Type};
 
 use super::literal;
+use super::names::map_entry_name;
 use super::tree::{
     Definitions, Enum, Field, File, ImportKind, Message, Options, Reserved, Service, Shape, TypeName, Value,
-    map_entry_name,
 };
 use super::wire::Writer;
 
@@ -24,7 +24,9 @@ pub(super) fn serialize(file: &File) -> Vec<u8> {
         name = format!(".{}", file.package);
     }
     let mut seen = HashSet::new();
-    for (index, import) in (0..).zip(file.imports.iter().filter(|import| seen.insert(&import.path))) {
+    // A client could not load a descriptor that depends on a missing file.
+    let imports = file.imports.iter().filter(|import| !import.is_missing && seen.insert(&import.path));
+    for (index, import) in (0..).zip(imports) {
         out.string(3, &import.path);
         match import.kind {
             ImportKind::Plain => {}
@@ -32,7 +34,7 @@ pub(super) fn serialize(file: &File) -> Vec<u8> {
             ImportKind::Weak => out.integer(11, index),
         }
     }
-    let is_proto3 = file.syntax == Some("proto3");
+    let is_proto3 = file.is_proto3();
     Scope { name, is_proto3, implied: Vec::new() }.definitions(&mut out, &file.definitions, [4, 5, 7]);
     for declared in &file.services {
         out.bytes(6, &service(declared).0);
@@ -83,7 +85,8 @@ impl Scope {
         let mut scope =
             Self { name: format!("{}.{}", self.name, message.name), implied: Vec::new(), ..*self };
         let mut out = named(&message.name);
-        for oneof in &message.oneofs {
+        let oneofs: Vec<_> = message.oneofs.iter().filter(|oneof| !oneof.fields.is_empty()).collect();
+        for oneof in &oneofs {
             let mut encoded = named(&oneof.name);
             options(&mut encoded, 2, &oneof.options);
             out.bytes(8, &encoded.0);
@@ -92,7 +95,7 @@ impl Scope {
         let mut names: HashSet<_> =
             message.fields.iter().chain(members).map(|field| field.name.clone()).collect();
         names.extend(message.oneofs.iter().map(|oneof| oneof.name.clone()));
-        let mut oneof_count = message.oneofs.len() as i32;
+        let mut oneof_count = oneofs.len() as i32;
         for field in &message.fields {
             let mut encoded = scope.field(field);
             if self.is_proto3_optional(field) {
@@ -107,7 +110,7 @@ impl Scope {
             }
             out.bytes(2, &encoded.0);
         }
-        for (index, oneof) in (0..).zip(&message.oneofs) {
+        for (index, oneof) in (0..).zip(oneofs) {
             for field in &oneof.fields {
                 let mut encoded = scope.field(field);
                 encoded.integer(9, index);
@@ -133,7 +136,7 @@ impl Scope {
             |label, kind, type_name: &str| field_start(&field.name, field.number, label, kind, type_name);
         let mut out = match &field.shape {
             Shape::Plain(name) => start(label, name.kind, &name.full),
-            Shape::Map { key, value } => {
+            Shape::Map { key, value, .. } => {
                 let name = map_entry_name(&field.name);
                 self.implied.push(map_entry(&name, key, value));
                 start(Label::Repeated, Type::Message, &format!("{}.{name}", self.name))
@@ -144,7 +147,7 @@ impl Scope {
             }
         };
         let is_bytes = matches!(&field.shape, Shape::Plain(name) if name.kind == Type::Bytes);
-        match field.default.as_ref().map(|default| &default.canonical) {
+        match field.default.as_ref().and_then(|default| default.canonical.as_ref()) {
             Some(Value::Text(bytes)) if is_bytes => out.string(7, &literal::escape(bytes)),
             Some(Value::Text(bytes)) => out.bytes(7, bytes),
             Some(Value::Literal(text)) => out.string(7, text),

@@ -1,6 +1,7 @@
 //! Tests of the Protobuf format. `tests/verdicts.rs` also compares it with Confluent's answers.
 
 mod compatibility;
+mod confluent;
 mod limits;
 mod payloads;
 mod texts;

@@ -15,10 +15,34 @@ pub(super) struct File {
     pub(super) services: Vec<Service>,
 }
 
+impl File {
+    pub(super) fn new(syntax: Option<&'static str>) -> Self {
+        Self {
+            syntax,
+            package: String::new(),
+            imports: Vec::new(),
+            options: Options::new("FileOptions"),
+            definitions: Definitions::default(),
+            services: Vec::new(),
+        }
+    }
+
+    pub(super) fn is_proto3(&self) -> bool {
+        self.syntax == Some("proto3")
+    }
+}
+
+pub(super) fn known_syntax(name: &str) -> Result<&'static str, String> {
+    let known = ["proto2", "proto3"].into_iter().find(|syntax| *syntax == name);
+    known.ok_or_else(|| format!("the syntax {name:.40} is not supported: use proto2 or proto3"))
+}
+
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Import {
     pub(super) kind: ImportKind,
     pub(super) path: String,
+    /// Whether neither a reference nor a built-in file has this path.
+    pub(super) is_missing: bool,
 }
 
 /// The kinds of imports, in the order in which they are printed.
@@ -30,7 +54,7 @@ pub(super) enum ImportKind {
 }
 
 /// The declarations that both a file and a message can contain.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Definitions {
     /// The `message` declarations. Groups and the entries of `map<,>` fields belong to their fields.
     pub(super) messages: Vec<Message>,
@@ -44,8 +68,8 @@ pub(super) struct Message {
     /// Position in `Types::messages`.
     pub(super) index: usize,
     pub(super) is_map_entry: bool,
-    /// Number of nested messages that `map<,>` fields and groups imply.
-    pub(super) implied_count: usize,
+    /// The nested messages as `protoc` orders them, including those that `map<,>` fields and groups imply.
+    pub(super) nested_names: Vec<String>,
     pub(super) reserved: Vec<Reserved>,
     pub(super) options: Options,
     /// The fields that are not in a oneof.
@@ -56,6 +80,21 @@ pub(super) struct Message {
 }
 
 impl Message {
+    pub(super) fn new(name: String) -> Self {
+        Self {
+            name,
+            index: 0,
+            is_map_entry: false,
+            nested_names: Vec::new(),
+            reserved: Vec::new(),
+            options: Options::new("MessageOptions"),
+            fields: Vec::new(),
+            oneofs: Vec::new(),
+            extensions: Vec::new(),
+            definitions: Definitions::default(),
+        }
+    }
+
     /// Returns the nested message that an index in a record's message path selects.
     ///
     /// Confluent's Java client counts the `message` declarations of the stored text. Its other clients count the nested types of their
@@ -66,12 +105,12 @@ impl Message {
         match declared.get(index) {
             Some(message) if !message.is_map_entry => Some(message),
             Some(_) => declared.iter().filter(|message| !message.is_map_entry).nth(index),
-            None => declared.get(index.checked_sub(self.implied_count)?),
+            None => declared.get(index.checked_sub(self.nested_names.len() - declared.len())?),
         }
     }
 }
 
-/// One `reserved` statement. It has either ranges or names.
+/// One `reserved` statement.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Reserved {
     pub(super) ranges: Vec<RangeInclusive<i32>>,
@@ -100,7 +139,12 @@ pub(super) struct Field {
 #[derive(Clone, Debug)]
 pub(super) enum Shape {
     Plain(TypeName),
-    Map { key: TypeName, value: TypeName },
+    Map {
+        key: TypeName,
+        value: TypeName,
+        /// Position of the implied message in `Types::messages`.
+        entry: usize,
+    },
     Group(Box<Message>),
 }
 
@@ -108,15 +152,43 @@ pub(super) enum Shape {
 pub(super) struct TypeName {
     pub(super) kind: Type,
     pub(super) written: String,
-    /// The full name with a leading dot, or the keyword of a scalar type.
+    /// The full name with a leading dot, or the keyword of a scalar type. Empty until the name is resolved.
     pub(super) full: String,
+    /// Position of a named type in `Types::messages` or `Types::enums`.
+    pub(super) target: usize,
+}
+
+impl TypeName {
+    /// Returns a scalar type if `written` is the keyword of one, and otherwise an unresolved name.
+    pub(super) fn new(written: &str) -> Self {
+        let kind = Type::from_str_name(&format!("TYPE_{}", written.to_ascii_uppercase()));
+        match kind.filter(|kind| keyword(*kind) == written) {
+            None | Some(Type::Message | Type::Enum | Type::Group) => Self::named(written),
+            Some(kind) => Self { kind, full: written.to_owned(), ..Self::named(written) },
+        }
+    }
+
+    /// Returns the unresolved name of a message or enum.
+    pub(super) fn named(written: &str) -> Self {
+        Self { kind: Type::Message, written: written.to_owned(), full: String::new(), target: 0 }
+    }
+
+    pub(super) fn check_as_map_key(&self) -> Result<(), String> {
+        if matches!(self.kind, Type::Float | Type::Double | Type::Bytes | Type::Message | Type::Enum) {
+            return Err(format!(
+                "{} cannot be the key of a map: use an integer, bool or string",
+                self.written
+            ));
+        }
+        Ok(())
+    }
 }
 
 #[derive(Clone, Debug)]
 pub(super) struct DefaultValue {
     pub(super) written: Value,
-    /// The same for all spellings of the value.
-    pub(super) canonical: Value,
+    /// The same for all spellings of the value. Like Confluent, we accept a value that does not match the field's type; it has none.
+    pub(super) canonical: Option<Value>,
 }
 
 #[derive(Clone, Debug)]
@@ -170,9 +242,32 @@ pub(super) struct Options {
     /// The message in `descriptor.proto` that defines them, such as `FieldOptions`.
     pub(super) target: &'static str,
     pub(super) settings: Vec<Setting>,
+    /// A descriptor's options, which can be decoded only once the file is linked.
+    pub(super) undecoded: Vec<u8>,
 }
 
 impl Options {
+    pub(super) fn new(target: &'static str) -> Self {
+        Self { target, settings: Vec::new(), undecoded: Vec::new() }
+    }
+
+    pub(super) fn flag(&self, name: &str) -> Option<bool> {
+        match &self.settings.iter().rfind(|setting| setting.name == name)?.value {
+            Value::Literal(text) => text.parse().ok(),
+            _ => None,
+        }
+    }
+
+    pub(super) fn set_flag(&mut self, name: &str, flag: Option<bool>) {
+        let value = flag.map(|flag| Value::Literal(flag.to_string()));
+        self.settings.extend(value.map(|value| Setting { name: name.to_owned(), value, encoded: None }));
+    }
+
+    /// Removes a pseudo-option, and returns its last value.
+    pub(super) fn take(&mut self, name: &str) -> Option<Value> {
+        self.settings.extract_if(.., |setting| setting.name == name).last().map(|setting| setting.value)
+    }
+
     /// Returns the encoding of the options message.
     pub(super) fn encoded(&self) -> Vec<u8> {
         self.settings.iter().filter_map(|setting| setting.encoded.as_deref()).flatten().copied().collect()
@@ -200,27 +295,15 @@ pub(super) enum Value {
     Message(Vec<(String, Value)>),
 }
 
-/// Returns the name of the entry message that a map field implies.
-pub(super) fn map_entry_name(field: &str) -> String {
-    camel_case(&format!("_{field}")) + "Entry"
-}
-
-/// Removes underscores and capitalizes the letter after each, as for a field's default JSON name.
-pub(super) fn camel_case(name: &str) -> String {
-    let mut result = String::with_capacity(name.len());
-    let mut capitalize = false;
-    for character in name.chars() {
-        if character != '_' {
-            result.push(if capitalize { character.to_ascii_uppercase() } else { character });
+impl Value {
+    /// Returns the text of a literal or string.
+    pub(super) fn as_str(&self) -> Option<&str> {
+        match self {
+            Self::Literal(text) => Some(text),
+            Self::Text(bytes) => str::from_utf8(bytes).ok(),
+            Self::List(_) | Self::Message(_) => None,
         }
-        capitalize = character == '_';
     }
-    result
-}
-
-/// Returns the full name of a declaration in `scope`, which may be empty.
-pub(super) fn qualify(scope: &str, name: &str) -> String {
-    if scope.is_empty() { name.to_owned() } else { format!("{scope}.{name}") }
 }
 
 /// Returns the keyword of a scalar type.

@@ -1,28 +1,26 @@
 //! Tables of the messages and enums of a schema and its imports.
-//!
-//! Payloads are walked with these tables, because every accessor of `prost-reflect` updates a reference count that all threads share.
 
-use std::collections::{BTreeMap, HashMap, HashSet};
+use std::collections::{BTreeMap, HashMap};
 
-use prost_reflect::prost_types::FieldDescriptorProto;
 use prost_reflect::prost_types::field_descriptor_proto::{Label, Type};
-use prost_reflect::{DescriptorPool, EnumDescriptor, Kind, MessageDescriptor, Syntax};
 
-use super::tree::keyword;
+use super::tree::{EnumValue, keyword};
 use super::wire::{self, Malformed, Raw, WireType};
+
+/// The enum whose only value is JSON's `null`.
+pub(super) const NULL_VALUE: &str = "google.protobuf.NullValue";
 
 #[derive(Debug)]
 pub(super) struct Types {
-    pub(super) pool: DescriptorPool,
     pub(super) messages: Vec<Message>,
     pub(super) enums: Vec<Enum>,
     /// Positions in `messages` by full name.
     positions: HashMap<Box<str>, usize>,
 }
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct Message {
-    pub(super) descriptor: MessageDescriptor,
+    name: Box<str>,
     /// The fields and known extensions, sorted by number.
     pub(super) fields: Vec<Field>,
     /// Positions in `fields` of the required fields, ascending.
@@ -30,6 +28,13 @@ pub(super) struct Message {
     /// Positions in `fields` of the fields for which absence means the zero value.
     pub(super) without_presence: Vec<usize>,
     pub(super) is_map_entry: bool,
+    pub(super) oneofs: Vec<String>,
+    /// Positions in `Types::messages` of the nested messages, as `protoc` orders them.
+    pub(super) nested: Vec<Option<usize>>,
+    /// Field numbers by name.
+    numbers: HashMap<Box<str>, u32>,
+    /// Field numbers by JSON name, where that differs from the name. `None` if several fields have it.
+    json_numbers: HashMap<Box<str>, Option<u32>>,
 }
 
 #[derive(Debug)]
@@ -42,14 +47,20 @@ pub(super) struct Field {
     pub(super) target: usize,
     /// The label, if the field's declaration needs one.
     pub(super) label: Option<Label>,
-    /// Index of the enclosing oneof. The synthetic oneof of a proto3 `optional` field does not count.
+    /// Position of the enclosing oneof in `Message::oneofs`.
     pub(super) oneof: Option<usize>,
     pub(super) has_presence: bool,
+    /// Whether a list is written packed.
+    pub(super) is_packed: bool,
 }
 
 #[derive(Debug)]
 pub(super) struct Enum {
-    pub(super) descriptor: EnumDescriptor,
+    pub(super) name: Box<str>,
+    /// The names and numbers, in the order of the file.
+    pub(super) values: Vec<(Box<str>, i32)>,
+    /// The first number of each name.
+    numbers: HashMap<Box<str>, i32>,
     /// The first name of each number.
     pub(super) names: HashMap<i32, Box<str>>,
 }
@@ -58,13 +69,8 @@ pub(super) struct Enum {
 pub(super) type Values<'a> = BTreeMap<usize, Vec<Raw<'a>>>;
 
 impl Types {
-    pub(super) fn new(pool: DescriptorPool) -> Self {
-        let positions = pool.all_messages().map(|message| message.full_name().into()).zip(0..).collect();
-        let enum_positions = pool.all_enums().map(|declared| declared.full_name().into()).zip(0..).collect();
-        let messages =
-            pool.all_messages().map(|message| Message::new(message, &positions, &enum_positions)).collect();
-        let enums = pool.all_enums().map(Enum::new).collect();
-        Self { pool, messages, enums, positions }
+    pub(super) fn new(messages: Vec<Message>, enums: Vec<Enum>, positions: HashMap<Box<str>, usize>) -> Self {
+        Self { messages, enums, positions }
     }
 
     pub(super) fn position(&self, full_name: &str) -> Option<usize> {
@@ -75,14 +81,10 @@ impl Types {
         self.position(full_name).map(|position| &self.messages[position])
     }
 
-    /// Returns the names, in square brackets, of the extensions whose number belongs to an extension in another file.
-    pub(super) fn shadowed_extensions(&self) -> HashSet<String> {
-        let shadowed = self.pool.all_extensions().filter(|extension| {
-            let message = self.message(extension.containing_message().full_name());
-            let field = message.and_then(|message| message.field(extension.number()));
-            field.is_none_or(|field| *field.name != *extension.json_name())
-        });
-        shadowed.map(|extension| extension.json_name().to_owned()).collect()
+    /// Returns the value of a scalar or enum field that is absent. Java's serializers omit an enum's first value, even if it is not 0.
+    pub(super) fn absent(&self, field: &Field) -> Raw<'static> {
+        let first = (field.kind == Type::Enum).then(|| self.enums[field.target].values.first()).flatten();
+        Raw { bits: first.map_or(0, |(_, number)| i64::from(*number) as u64), bytes: &[] }
     }
 
     /// Returns the type of a message, group or map field.
@@ -104,63 +106,57 @@ impl Types {
         match field.kind {
             Type::Message => self.messages[field.target].name().to_owned(),
             Type::Group => format!("group {}", self.messages[field.target].name()),
-            Type::Enum => self.enums[field.target].descriptor.full_name().to_owned(),
+            Type::Enum => self.enums[field.target].name.to_string(),
             scalar => keyword(scalar),
         }
     }
 }
 
 impl Message {
-    fn new(
-        descriptor: MessageDescriptor,
-        messages: &HashMap<Box<str>, usize>,
-        enums: &HashMap<Box<str>, usize>,
-    ) -> Self {
-        let is_proto2 = descriptor.parent_file().syntax() == Syntax::Proto2;
-        let field = |proto: &FieldDescriptorProto, name: &str, kind: Kind, has_presence| {
-            let (kind, target) = match kind {
-                Kind::Message(message) if proto.r#type() == Type::Group => {
-                    (Type::Group, messages[message.full_name()])
-                }
-                Kind::Message(message) => (Type::Message, messages[message.full_name()]),
-                Kind::Enum(declared) => (Type::Enum, enums[declared.full_name()]),
-                _ => (proto.r#type(), 0),
-            };
-            let (number, name) = (proto.number() as u32, name.into());
-            Field {
-                number,
-                name,
-                kind,
-                target,
-                label: label(proto, is_proto2),
-                oneof: oneof(proto),
-                has_presence,
-            }
-        };
-        let own = descriptor.fields();
-        let own = own
-            .map(|own| field(own.field_descriptor_proto(), own.name(), own.kind(), own.supports_presence()));
-        let extensions = descriptor.extensions();
-        let extensions = extensions
-            .map(|added| field(added.field_descriptor_proto(), added.json_name(), added.kind(), true));
-        let mut fields: Vec<_> = own.chain(extensions).collect();
-        fields.sort_by_key(|field| field.number);
-        fields.dedup_by_key(|field| field.number);
+    /// Returns a message without fields. It is usable after [`Self::finish`].
+    pub(super) fn new(name: &str, is_map_entry: bool) -> Self {
+        Self { name: name.into(), is_map_entry, ..Self::default() }
+    }
+
+    pub(super) fn add(&mut self, field: Field, json_name: Option<String>) -> Result<(), String> {
+        if self.numbers.insert(field.name.clone(), field.number).is_some() {
+            return Err(format!("{} has two fields named {}: rename one", self.name, field.name));
+        }
+        if let Some(json_name) = json_name.filter(|json_name| **json_name != *field.name) {
+            self.json_numbers
+                .entry(json_name.into())
+                .and_modify(|it| *it = None)
+                .or_insert(Some(field.number));
+        }
+        self.fields.push(field);
+        Ok(())
+    }
+
+    pub(super) fn finish(&mut self) -> Result<(), String> {
+        self.fields.sort_by_key(|field| field.number);
+        if let Some([first, second]) = self.fields.array_windows().find(|[a, b]| a.number == b.number) {
+            return Err(format!(
+                "the fields {} and {} of {} have the same number: change one",
+                first.name, second.name, self.name
+            ));
+        }
+        let fields = &self.fields;
         let select = |wanted: fn(&Field) -> bool| {
             (0..fields.len()).filter(|position| wanted(&fields[*position])).collect()
         };
-        Self {
-            required: select(Field::is_required),
-            without_presence: select(|field| !field.has_presence),
-            is_map_entry: descriptor.is_map_entry(),
-            descriptor,
-            fields,
-        }
+        self.required = select(Field::is_required);
+        self.without_presence = select(|field| !field.has_presence);
+        Ok(())
     }
 
     /// Returns the full name.
     pub(super) fn name(&self) -> &str {
-        self.descriptor.full_name()
+        &self.name
+    }
+
+    /// Returns the fields that are not extensions.
+    pub(super) fn own_fields(&self) -> impl Iterator<Item = &Field> {
+        self.fields.iter().filter(|field| !field.is_extension())
     }
 
     pub(super) fn position(&self, number: u32) -> Option<usize> {
@@ -177,11 +173,16 @@ impl Message {
     }
 
     pub(super) fn field_named(&self, name: &str) -> Option<&Field> {
-        self.field(self.descriptor.get_field_by_name(name)?.number())
+        self.field(*self.numbers.get(name)?)
+    }
+
+    /// Returns the field for a member of a JSON object. Names win over JSON names, because decoding writes them.
+    pub(super) fn member(&self, name: &str) -> Option<&Field> {
+        self.field_named(name).or_else(|| self.field((*self.json_numbers.get(name)?)?))
     }
 
     pub(super) fn oneof_name(&self, field: &Field) -> Option<&str> {
-        Some(self.descriptor.descriptor_proto().oneof_decl.get(field.oneof?)?.name())
+        Some(&self.oneofs[field.oneof?])
     }
 
     /// Splits an encoded message by field, as a Protobuf parser would: `parts` are merged, packed fields are expanded, the last
@@ -217,6 +218,15 @@ impl Message {
 }
 
 impl Field {
+    /// Returns a field that is neither packed nor in a oneof.
+    pub(super) fn new(number: u32, name: &str, label: Option<Label>, kind: Type, target: usize) -> Self {
+        let has_presence = match label {
+            Some(label) => label != Label::Repeated,
+            None => matches!(kind, Type::Message | Type::Group),
+        };
+        Self { number, name: name.into(), kind, target, label, oneof: None, has_presence, is_packed: false }
+    }
+
     pub(super) fn is_repeated(&self) -> bool {
         self.label == Some(Label::Repeated)
     }
@@ -236,20 +246,15 @@ impl Field {
 }
 
 impl Enum {
-    fn new(descriptor: EnumDescriptor) -> Self {
-        let values = descriptor.enum_descriptor_proto().value.iter().rev();
-        let names = values.map(|value| (value.number(), value.name().into())).collect();
-        Self { descriptor, names }
+    pub(super) fn new(name: &str, values: &[EnumValue]) -> Self {
+        let values: Vec<(Box<str>, i32)> =
+            values.iter().map(|it| (it.name.as_str().into(), it.number)).collect();
+        let names = values.iter().rev().map(|(name, number)| (*number, name.clone())).collect();
+        let numbers = values.iter().rev().cloned().collect();
+        Self { name: name.into(), values, numbers, names }
     }
-}
 
-/// Returns the label that a field's declaration has in `.proto` text. A map field counts as repeated.
-pub(super) fn label(field: &FieldDescriptorProto, is_proto2: bool) -> Option<Label> {
-    let is_written = field.label() != Label::Optional || field.proto3_optional() || is_proto2;
-    (is_written && oneof(field).is_none()).then(|| field.label())
-}
-
-/// Returns the index of the declared oneof that contains a field.
-pub(super) fn oneof(field: &FieldDescriptorProto) -> Option<usize> {
-    usize::try_from(field.oneof_index.filter(|_| !field.proto3_optional())?).ok()
+    pub(super) fn number(&self, name: &str) -> Option<i32> {
+        self.numbers.get(name).copied()
+    }
 }

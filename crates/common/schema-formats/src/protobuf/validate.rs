@@ -7,7 +7,7 @@ use super::wire::{self, DEPTH_MAX, Malformed, Raw, TOO_DEEP, WireType};
 use crate::error::PayloadError;
 
 /// Number of field names in an error's path. The innermost ones are kept.
-const PATH_NAMES_MAX: usize = 8;
+pub(super) const PATH_NAMES_MAX: usize = 8;
 
 /// Checks that `payload` is an encoding of `message`. Unknown fields and enum values pass, as in every Protobuf parser.
 pub(super) fn validate(types: &Types, message: &Message, payload: &[u8]) -> Result<(), PayloadError> {

@@ -61,6 +61,13 @@ pub(super) struct Raw<'a> {
 }
 
 impl Raw<'_> {
+    /// Returns the encoding of a value of an integer or enum type, unless it is out of range.
+    pub(super) fn of_integer(kind: Type, integer: i128) -> Option<Self> {
+        let is_zigzag = matches!(kind, Type::Sint32 | Type::Sint64);
+        let bits = if is_zigzag { (integer << 1) ^ (integer >> 127) } else { integer } as u64;
+        Some(Self { bits, bytes: &[] }).filter(|raw| raw.integer(kind) == integer)
+    }
+
     /// Returns the value of an integer or enum type.
     pub(super) fn integer(self, kind: Type) -> i128 {
         let zigzag = |bits: u64| i128::from((bits >> 1) as i64 ^ -((bits & 1) as i64));
@@ -160,6 +167,14 @@ impl Writer {
     pub(super) fn field(&mut self, number: u32, wire_type: WireType, raw: Raw<'_>) {
         let tag = u64::from(number) << 3;
         self.varint(tag | wire_type as u64);
+        self.value(wire_type, raw);
+        if wire_type == WireType::Group {
+            self.varint(tag | GROUP_END);
+        }
+    }
+
+    /// Writes a value without a tag, such as an element of a packed field.
+    pub(super) fn value(&mut self, wire_type: WireType, raw: Raw<'_>) {
         match wire_type {
             WireType::Varint => self.varint(raw.bits),
             WireType::Fixed64 => self.0.extend(raw.bits.to_le_bytes()),
@@ -168,10 +183,7 @@ impl Writer {
                 self.varint(raw.bytes.len() as u64);
                 self.0.extend(raw.bytes);
             }
-            WireType::Group => {
-                self.0.extend(raw.bytes);
-                self.varint(tag | GROUP_END);
-            }
+            WireType::Group => self.0.extend(raw.bytes),
         }
     }
 

@@ -1,4 +1,4 @@
-//! Schemas that would make `protox` or `prost-reflect` panic, overflow the stack or run for long.
+//! Schemas that could cause a panic, overflow the stack or take long.
 
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
@@ -51,29 +51,20 @@ fn deep_nesting_is_refused() {
 fn inputs_that_multiply_are_refused() {
     let long = "a".repeat(300);
     assert_refused(&";".repeat(250_001), "more than 250000 tokens");
-    assert_refused(&format!("extend {} a {{}}", "a . ".repeat(1000)), "longer than 1024 bytes");
+    assert_refused(&format!("extend {} a {{}}", "a . ".repeat(1000)), "longer than 512 bytes");
     assert_refused(&format!("message {long} {{ message {long} {{}} }}"), "longer than 512 bytes");
-    assert_refused(&format!("package {}a;", "a.".repeat(40)), "32 components");
+    assert_refused(&format!("package {}a;", "a.".repeat(64)), "64 components");
     let ranges = |count| numbered(count, |number| format!("{number},"));
     assert_refused(
         &format!("message M {{ extensions {} 90 to 99 [(a) = 1]; }}", ranges(8)),
         "more than 8 ranges",
     );
-    assert_refused(
-        &format!("message M {{ extensions {} 999; }}", ranges(200)),
-        "more than 200 extension ranges",
-    );
     assert_refused(&BASE64_STANDARD.encode(b"\x22\x00".repeat(100_000)), "more than 100000 declarations");
     assert_refused(&"import \"a\";".repeat(10_001), "more than 10000 imports");
-    let values = vec![Default::default(); 20_001];
-    assert_refused(
-        &edited("enum E { A = 0; }", |file| file.enum_type[0].value = values),
-        "more than 20000 values",
-    );
 }
 
 #[test]
-fn import_chains_are_bounded_and_cycles_are_refused() {
+fn import_chains_are_bounded() {
     let chain = |length: usize| {
         let link = |index| format!("import public \"{}\";", index + 1);
         let mut files: Vec<_> = (1..length).map(|index| (index.to_string(), link(index))).collect();
@@ -84,7 +75,7 @@ fn import_chains_are_bounded_and_cycles_are_refused() {
     chain(100).unwrap();
     assert!(chain(501).unwrap_err().0.contains("more than 500 files"));
     let cycle = parse_with("import \"a\";", &[("a", "import public \"b\";"), ("b", "import public \"a\";")]);
-    assert!(cycle.unwrap_err().0.contains("import cycle"));
+    cycle.unwrap();
     let large = parse_with("import \"a\";", &[("a", &" ".repeat(8_000_001))]);
     assert!(large.unwrap_err().0.contains("more than 8000000 bytes"));
 }
@@ -104,19 +95,26 @@ fn invalid_descriptors_are_refused() {
     refused("syntax editions is not supported", |file| file.syntax = Some("editions".to_owned()));
     refused("import index", |file| file.public_dependency = vec![-1]);
     refused("oneof index", |file| file.message_type[0].field[0].oneof_index = Some(9));
-    refused("no valid type", |file| file.message_type[0].field[0].r#type = Some(99));
+    refused("a type that is invalid", |file| file.message_type[0].field[0].r#type = Some(99));
     refused("is invalid", |file| file.message_type[0].field[0].name = Some("a = 1; //".to_owned()));
-    refused("does not match", |file| {
+    refused("a default that is invalid", |file| {
         file.message_type[0].field[2].default_value = Some("\\xé\\777".to_owned());
     });
+    refused("does not match", |file| file.message_type[0].field[0].default_value = Some("1] //".to_owned()));
     refused("group type", |file| file.message_type[0].field[7].type_name = Some(".Legacy".to_owned()));
-    refused("map entry", |file| file.message_type[0].nested_type[1].field.clear());
     assert_refused(
         &proto3("message E { option map_entry = true; double key = 1; E value = 2; }"),
-        "map entry",
+        "key of a map",
     );
+}
+
+#[test]
+fn messages_that_only_resemble_standard_ones_are_usable() {
+    let no_entry = parse(&edited(LEGACY, |file| file.message_type[0].nested_type[1].field.clear()));
+    assert!(no_entry.decode(&[0], b"\x08\x01\x4a\x00").unwrap().contains(r#""kinds":[{}]"#));
     let redefined = "package google.protobuf; message FieldOptions { repeated int32 a = 2 [packed = true]; }";
-    assert_refused(&proto3(redefined), "differs from the one in descriptor.proto");
+    let schema = parse(&proto3(redefined));
+    assert_eq!(parse(&schema.stored_text()).identity(), schema.identity());
 }
 
 #[test]
@@ -152,5 +150,5 @@ fn extensions_with_the_same_number_are_refused_in_one_file_and_not_encoded_acros
     let schema = parse_with(&text, &[("base", base)]).unwrap();
     schema.encode(&[0], &serde_json::json!({"m": [{"[a]": 1}]})).unwrap();
     let error = schema.encode(&[0], &serde_json::json!({"m": [{"[b]": "x"}]})).unwrap_err();
-    assert!(error.0.starts_with("[b]: another extension has the same number"), "{error}");
+    assert!(error.0.starts_with("N.m[0].[b]: no such field"), "{error}");
 }

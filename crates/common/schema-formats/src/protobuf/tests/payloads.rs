@@ -19,7 +19,7 @@ fn length_delimited(number: u32, content: &[u8]) -> Vec<u8> {
 }
 
 #[track_caller]
-fn assert_round_trip(schema: &Schema, json: &str) {
+pub(super) fn assert_round_trip(schema: &Schema, json: &str) {
     let payload = schema.encode(&[0], &serde_json::from_str(json).unwrap()).unwrap();
     assert_eq!(schema.decode(&[0], &payload).unwrap(), json);
 }
@@ -46,6 +46,37 @@ fn all_scalar_types_survive_a_round_trip() {
         r#""h":"8","i":-9,"j":"-10","k":[0.1,"NaN"],"l":[1e300,"-Infinity"],"m":true,"n":"/wA=","o":{"-1":"é","0":"","10":"x"}}"#
     );
     assert_round_trip(&schema, json);
+}
+
+#[test]
+fn encoding_is_that_of_generated_code() {
+    let schema = parse(&proto3(
+        "message M { int32 a = 1; optional int32 b = 2; repeated sint32 c = 3; repeated bool d = 4 [packed = false];
+         double e = 5; bytes f = 6; float g = 7; }",
+    ));
+    let encode = |json: &str| schema.encode(&[0], &serde_json::from_str(json).unwrap());
+    let cases: [(&str, &[u8]); 6] = [
+        (r#"{"a":0,"b":0,"c":[],"e":0,"f":""}"#, b"\x10\x00"),
+        (r#"{"d":[true,false],"c":[-1,"2",3.0],"a":null}"#, b"\x1a\x03\x01\x04\x06\x20\x01\x20\x00"),
+        (r#"{"a":-1}"#, b"\x08\xff\xff\xff\xff\xff\xff\xff\xff\xff\x01"),
+        (r#"{"e":-0.0}"#, b"\x29\0\0\0\0\0\0\0\x80"),
+        (r#"{"f":"_-8"}"#, b"\x32\x02\xff\xef"),
+        (r#"{"g":3.4028235e38}"#, b"\x3d\xff\xff\x7f\x7f"),
+    ];
+    for (json, payload) in cases {
+        assert_eq!(encode(json).unwrap(), payload, "{json}");
+    }
+    assert_eq!(
+        schema
+            .encode(&[0], &serde_json::from_str(&schema.decode(&[0], cases[3].1).unwrap()).unwrap())
+            .unwrap(),
+        cases[3].1
+    );
+    for json in
+        [r#"{"a":2147483648}"#, r#"{"a":1.5}"#, r#"{"c":1}"#, r#"{"d":[1]}"#, r#"{"g":1e39}"#, r#"{"f":"!"}"#]
+    {
+        assert!(encode(json).is_err(), "{json}");
+    }
 }
 
 #[test]

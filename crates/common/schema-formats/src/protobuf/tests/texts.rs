@@ -5,7 +5,7 @@ use base64::prelude::BASE64_STANDARD;
 use prost_reflect::prost::Message;
 use prost_reflect::prost_types::FileDescriptorProto;
 
-use super::{LEGACY, OPTIONS, ORDER, Schema, Strictness, assert_refused, parse, parse_with, proto3};
+use super::{LEGACY, OPTIONS, ORDER, assert_refused, parse, parse_with, proto3};
 
 const ORDER_DESCRIPTOR: &str = include_str!("../../../tests/data/protobuf/order.b64");
 const OPTIONS_DESCRIPTOR: &str = include_str!("../../../tests/data/protobuf/options.b64");
@@ -184,19 +184,9 @@ fn descriptor_proto_itself_can_be_registered_and_referenced() {
 }
 
 #[test]
-fn only_public_imports_are_transitive() {
-    let text = proto3("import \"a\"; message M { C c = 1; }");
-    let files = |b| [("c", "message C {}"), ("b", b), ("a", "import public \"b\";")];
-    parse_with(&text, &files("import public \"c\";")).unwrap();
-    assert!(parse_with(&text, &files("import \"c\";")).is_err());
-}
-
-#[test]
 fn imports_are_never_read_from_disk() {
-    let text = proto3("import \"tests/data/protobuf/legacy.proto\"; message M {}");
+    let text = proto3("import \"tests/data/protobuf/legacy.proto\"; message M { Legacy a = 1; }");
     assert_refused(&text, "add a reference named tests/data/protobuf/legacy.proto");
-    // Confluent stores such a schema if the import is unused.
-    Schema::parse(&text, &[], Strictness::Stored).unwrap();
 }
 
 #[test]
@@ -205,11 +195,9 @@ fn invalid_schemas_are_refused_with_the_place() {
     assert_refused("edition = \"2023\";", "editions are not supported");
     assert_refused("hello", "send .proto text or a FileDescriptorProto");
     assert_refused(&proto3("message M { Nope a = 1; }"), "'Nope' is not defined: declare it");
-    assert_refused(&proto3("message M { int32 a = 1; int32 b = 1; }"), "'1' is already used");
-    assert_refused(&proto3("message M { reserved 1 to 9, 2; int32 a = 5; }"), "M.a = 5 uses a reserved");
-    assert_refused(&proto3("enum E { reserved \"A\"; A = 0; }"), "E.A = 0 uses a reserved");
-    assert_refused("enum E { A = 0; } message M { optional E e = 1 [default = B]; }", "the type of M.e");
-    assert_refused("option (a) = { b c d };", "an option of the file is malformed");
+    assert_refused(&proto3("message M { int32 a = 1; int32 b = 1; }"), "a and b of M have the same number");
+    assert_refused("option (a) = { b c d };", "line 1, column 22: an option is malformed");
+    assert_refused("message M { optional string a = 1 [default = \"open]; }", "an option is malformed");
     let error = parse_with("import \"a\";", &[("a", "message {")]).unwrap_err().0;
     assert!(error.starts_with("in the import a: line 1"), "{error}");
 }
