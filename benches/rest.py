@@ -156,6 +156,7 @@ def main() -> None:
     args = parser.parse_args()
     http_port, registry_port = free_ports(2)
     settings = {"ottla.rest.listener": f"127.0.0.1:{http_port}", "ottla.registry.listener": f"127.0.0.1:{registry_port}"}
+    settings |= {f"ottla.{name}.security.listener.name": "PLAINTEXT" for name in ("rest", "registry")}
 
     def run() -> None:
         print("| unit | value | Kafka's protocol, µs | HTTP, µs | HTTP : Kafka's |\n| --- | --- | --: | --: | --: |", flush=True)

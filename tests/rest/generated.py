@@ -14,6 +14,10 @@ from .cluster import HttpCluster, call
 CHECKS = "not_a_server_error,status_code_conformance,content_type_conformance,response_schema_conformance,negative_data_rejection,unsupported_method"
 # Nothing waits. The second run also has existing names, so that its requests get past the look-ups.
 CONFIG = """
+# A batch reports each invalid entry under the status 207.
+[checks.negative_data_rejection]
+expected-statuses = ["207", "4xx"]
+
 [parameters]
 "path.cluster" = "{cluster_id}"
 "query.timeout" = 0

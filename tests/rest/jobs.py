@@ -3,7 +3,6 @@
     python -m tests.rest.jobs [CHECK…]
 """
 
-import base64
 import json
 import socket
 import sys
@@ -128,11 +127,12 @@ def values_are_decoded_or_exact(queue: Queue) -> None:
     job = queue.take()
     assert (job["key"], job["value"], job["headers"]) == ("a", {"id": 7}, [["h", "1"]]), job
     queue.failed("release", job)
-    assert base64.b64decode(queue.take(raw=True)["value"]["base64"]).endswith(b"\x0e")
+    assert queue.take(raw=True)["value"] == "\0\0\0\0\1\x0e"
     producer = Producer({"bootstrap.servers": queue.cluster.bootstrap})
     spaced = '{ "id" : 12345678901234567890123 }'
     for stored, shown, raw in [(spaced.encode(), json.loads(spaced), spaced), (b"", "", ""), (None, None, None), (b"\xff", {"base64": "/w=="}, {"base64": "/w=="})]:
         producer.produce(queue.name, stored)
+        producer.flush(TIMEOUT_S)
         job = queue.take()
         assert job["value"] == shown, job
         queue.failed("release", job)

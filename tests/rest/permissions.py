@@ -1,4 +1,4 @@
-"""For random ACLs, compares each result over HTTP with that of the same user's librdkafka client.
+"""For random ACLs, compares each result over HTTP with that of the same user's Kafka client.
 
 The node keeps its HTTP callers' clients between the rounds, so a cache that outlives an ACL shows too.
 
@@ -7,6 +7,7 @@ The node keeps its HTTP callers' clients between the rounds, so a cache that out
 
 import base64
 import contextlib
+import itertools
 import random
 import sys
 import time
@@ -15,14 +16,11 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 from confluent_kafka import (
-    OFFSET_BEGINNING,
     AcknowledgeType,
-    Consumer,
     KafkaError,
     KafkaException,
     Producer,
     ShareConsumer,
-    TopicPartition,
 )
 from confluent_kafka.admin import (
     AclBinding,
@@ -33,6 +31,8 @@ from confluent_kafka.admin import (
     ResourcePatternType,
     ResourceType,
 )
+from kafka import KafkaConsumer, TopicPartition
+from kafka.errors import TopicAuthorizationFailedError
 
 from ..support.nodes import run_and_exit, until
 from .cluster import TIMEOUT_S, V2_JSON, HttpCluster, Response, call
@@ -128,15 +128,19 @@ class KafkaUser:
         return self.verdict(results[0])
 
     def read(self, topic: str) -> str:
-        # librdkafka needs a group's name, but does not use it here.
-        with contextlib.closing(Consumer(self.settings | {"group.id": "unused", "enable.auto.commit": False})) as consumer:
-            consumer.assign([TopicPartition(topic, 0, OFFSET_BEGINNING)])
-            while True:
-                record = consumer.poll(TIMEOUT_S)
-                assert record is not None, f"no result for {topic}"
-                error = record.error()
-                if error is None or error.code() != KafkaError.GROUP_AUTHORIZATION_FAILED:
-                    return self.verdict(error)
+        """Uses kafka-python, which needs no group."""
+        # A consumer that may not describe the topic waits silently for a leader.
+        if self.describe(topic) == "denied":
+            return "denied"
+        login = {"sasl_mechanism": "PLAIN", "sasl_plain_username": self.settings["sasl.username"], "sasl_plain_password": self.settings["sasl.password"]}
+        with contextlib.closing(KafkaConsumer(bootstrap_servers=self.settings["bootstrap.servers"], security_protocol="SASL_PLAINTEXT", **login)) as consumer:
+            try:
+                consumer.assign([TopicPartition(topic, 0)])
+                consumer.seek(TopicPartition(topic, 0), 0)
+                until(lambda: consumer.poll(100), TIMEOUT_S, f"{topic} is read or denied")
+            except TopicAuthorizationFailedError:
+                return "denied"
+        return "allowed"
 
     def work(self, group: str, topic: str) -> str:
         deadline = time.monotonic() + TIMEOUT_S
@@ -145,7 +149,7 @@ class KafkaUser:
                 consumer.subscribe([topic])
                 while not (records := consumer.poll(0.1)):
                     assert time.monotonic() < deadline, f"no result for {group} and {topic}"
-                if (error := records[0].error()) is None:
+                if (error := next(iter(records)).error()) is None:
                     for record in records:
                         consumer.acknowledge(record, AcknowledgeType.ACCEPT)
                 return self.verdict(error)
@@ -182,43 +186,53 @@ def group_of(prefix: str, user: str, side: str) -> str:
     return f"{prefix}-{user}-{side}"
 
 
-def results(client: HttpUser | KafkaUser, user: str, round_number: int) -> dict[str, str]:
-    found = {"list": client.list_topics()}
-    for topic in TOPICS:
-        found |= {f"describe {topic}": client.describe(topic), f"write {topic}": client.write(topic), f"read {topic}": client.read(topic)}
-    for prefix in PREFIXES:
-        found[f"create {prefix}"] = client.write(f"{prefix}-{user}-{client.side}-{round_number}")
+class Comparison:
+    def __init__(self, cluster: SecuredCluster) -> None:
+        self.producer = Producer({"bootstrap.servers": cluster.bootstrap, "log_level": 0})
+        self.clients = {user: (HttpUser(cluster, user), KafkaUser(cluster, user)) for user in USERS}
         for topic in TOPICS:
-            found[f"work {prefix} {topic}"] = client.work(group_of(prefix, user, client.side), topic)
-    return found
+            cluster.create_topic(topic, [[0]])
+        for prefix, user, side in itertools.product(PREFIXES, USERS, (HttpUser.side, KafkaUser.side)):
+            cluster.ottla("config", "set", f"group:{group_of(prefix, user, side)}", "share.auto.offset.reset=earliest")
+
+    def results(self, client: HttpUser | KafkaUser, user: str, round_number: int) -> dict[str, str]:
+        for topic in TOPICS:
+            self.producer.produce(topic, b"{}")
+        assert self.producer.flush(TIMEOUT_S) == 0
+        found = {"list": client.list_topics()}
+        for topic in TOPICS:
+            found |= {f"describe {topic}": client.describe(topic), f"write {topic}": client.write(topic), f"read {topic}": client.read(topic)}
+        for prefix in PREFIXES:
+            # HTTP answers 404 for a topic that the caller may describe but not create.
+            found[f"create {prefix}"] = client.write(f"{prefix}-{user}-{client.side}-{round_number}").replace("missing", "denied")
+            for topic in TOPICS:
+                found[f"work {prefix} {topic}"] = client.work(group_of(prefix, user, client.side), topic)
+        return found
+
+    def compare(self, user: str, round_number: int, acls: set[AclBinding]) -> dict[str, str]:
+        http_user, kafka_user = self.clients[user]
+        expected = self.results(kafka_user, user, round_number)
+        # Only metadata requests check Describe, so a running client of either kind notices its denial at its next refresh.
+        may_lag = any(acl.operation == AclOperation.DESCRIBE and acl.permission_type == AclPermissionType.DENY for acl in acls)
+        deadline = time.monotonic() + TIMEOUT_S
+        while differences := self.results(http_user, user, round_number).items() - expected.items():
+            assert may_lag and time.monotonic() < deadline, f"round {round_number}, {user}: only over HTTP: {differences}\n" + "\n".join(map(str, acls))
+            time.sleep(1)
+        return expected
 
 
 def main() -> None:
-    rounds = int(sys.argv[1]) if len(sys.argv) > 1 else 20
+    rounds = int(sys.argv[1]) if len(sys.argv) > 1 else 30
     chance = random.Random(int(sys.argv[2]) if len(sys.argv) > 2 else 1)
     seen: Counter[str] = Counter()
     with SecuredCluster() as cluster, ThreadPoolExecutor() as pool:
-        admin = AdminClient({"bootstrap.servers": cluster.bootstrap})
-        producer = Producer({"bootstrap.servers": cluster.bootstrap})
-        for topic in TOPICS:
-            cluster.create_topic(topic, [[0]])
-        clients: list[tuple[str, HttpUser | KafkaUser]] = [(user, kind(cluster, user)) for user in USERS for kind in (HttpUser, KafkaUser)]
-        for user, client in clients:
-            for prefix in PREFIXES:
-                cluster.ottla("config", "set", f"group:{group_of(prefix, user, client.side)}", "share.auto.offset.reset=earliest")
+        admin = AdminClient({"bootstrap.servers": cluster.bootstrap, "log_level": 0})
+        comparison = Comparison(cluster)
         for round_number in range(rounds):
             acls = {random_acl(chance) for _ in range(chance.randint(8, 20))}
             replace_acls(admin, acls)
-            for topic in TOPICS:
-                producer.produce(topic, b"{}")
-            assert producer.flush(TIMEOUT_S) == 0
-            futures = {(user, client.side): pool.submit(results, client, user, round_number) for user, client in clients}
-            for user in USERS:
-                over_http = futures[user, "http"].result()
-                over_kafka = futures[user, "kafka"].result()
-                differences = {action: (verdict, over_kafka[action]) for action, verdict in over_http.items() if verdict != over_kafka[action]}
-                assert not differences, f"round {round_number}, {user}: (HTTP, Kafka) {differences}\n" + "\n".join(map(str, acls))
-                seen.update(f"{action.split()[0]} {verdict}" for action, verdict in over_http.items() if action != "list")
+            for future in [pool.submit(comparison.compare, user, round_number, acls) for user in USERS]:
+                seen.update(f"{action.split()[0]} {verdict}" for action, verdict in future.result().items() if action != "list")
     print(dict(sorted(seen.items())))
     for action in ("describe", "write", "read", "create", "work"):
         assert seen[f"{action} allowed"] and seen[f"{action} denied"], f"these ACLs never both allow and deny {action}; choose another seed"

@@ -7,7 +7,8 @@ use std::time::Duration;
 
 use client::share::visit_acquired;
 use client::{ClientError, Cluster, Record, Topics};
-use model::{Batches, BrokerId, Compression, Offset, clamp};
+use model::{Batches, BrokerId, Compression, ErrorCode, Offset, clamp};
+use protocol::messages::find_coordinator::FindCoordinatorRequest;
 use protocol::messages::share_fetch::{
     FetchPartition, FetchTopic, PartitionData, ShareFetchRequest, ShareFetchResponse,
 };
@@ -64,6 +65,7 @@ struct Decoded {
 
 impl Fetcher {
     pub(super) async fn leadership(&self) -> Result<Leadership, Failure> {
+        self.check_group().await?;
         let names: Vec<&str> = self.topics.iter().map(String::as_str).collect();
         let mut leadership = Leadership::default();
         for topic in self.cluster.metadata(Topics::Named(&names)).await?.topics {
@@ -83,6 +85,19 @@ impl Fetcher {
             }
         }
         Ok(leadership)
+    }
+
+    /// Fails if the caller is denied Describe on the group, which stops a Kafka client before it fetches.
+    async fn check_group(&self) -> Result<(), ClientError> {
+        let request = FindCoordinatorRequest {
+            coordinator_keys: vec![self.group.clone()],
+            ..FindCoordinatorRequest::default()
+        };
+        let denied = ErrorCode::GroupAuthorizationFailed.code();
+        if self.cluster.send_any(&request).await?.coordinators.iter().any(|it| it.error_code == denied) {
+            return ClientError::check(denied, None, || format!("queue {}", self.group));
+        }
+        Ok(())
     }
 
     pub(super) async fn fetch(

@@ -20,13 +20,15 @@ use crate::caller::Client;
 use crate::failure::Failure;
 use crate::json;
 use crate::message::Response;
-use crate::shown::{BATCH_BYTES_MAX, estimated_bytes, write_value};
+use crate::shown::{BATCH_BYTES_MAX, EXPANSION_MAX, estimated_bytes, write_value};
 
 const WAIT_MAX: Duration = Duration::from_secs(30);
 const TOPICS_MAX: usize = 100;
 const TOPIC_NAME_BYTES_MAX: usize = 249;
 /// A response takes no further job once it is this large, which only values with a schema can make it.
 const RESPONSE_BYTES_MAX: usize = 2 * BATCH_BYTES_MAX;
+/// Size up to which jobs with a schema may be decoded on the serving thread.
+const TRIAL_BYTES_MAX: usize = 4 << 10;
 /// Attempts to load the jobs' schemas, because a failure costs each job a delivery.
 const SCHEMA_ATTEMPTS: usize = 20;
 const SCHEMA_RETRY_INTERVAL: Duration = Duration::from_millis(250);
@@ -64,10 +66,7 @@ pub(super) async fn receive(call: Call<'_>) -> Result<Response, Failure> {
 
     let jobs = receiver::receive(&client, &queue, max.unwrap_or(1).min(JOBS_MAX), wait_end).await?;
     let schemas = if raw { None } else { Some(find_schemas(&client, &jobs).await?) };
-    // A few bytes can take long to decode.
-    let has_schema = schemas.iter().flatten().flatten().any(Option::is_some);
-    let cost_bytes =
-        if has_schema { usize::MAX } else { jobs.iter().map(|job| estimated_bytes(&job.record)).sum() };
+    let cost_bytes = writing_cost_bytes(&jobs, &schemas);
     let acknowledger = Acknowledger::of(&client);
     let written = client.resources.convert(cost_bytes, move || {
         let (body, count) = write(&queue.group, &jobs, &schemas);
@@ -87,6 +86,19 @@ async fn find_schemas(client: &Client, jobs: &[Job]) -> Result<Vec<[Option<Encod
         sleep(SCHEMA_RETRY_INTERVAL).await;
     }
     client.schemas.find(&records).await
+}
+
+/// Returns the size of the jobs, or the most if decoding them may take long. A few bytes can decode to megabytes, but a handover to
+/// another thread costs more than a small job does, so small jobs are tried with a limit.
+fn writing_cost_bytes(jobs: &[Job], schemas: &Schemas) -> usize {
+    let bytes = jobs.iter().map(|job| estimated_bytes(&job.record)).sum();
+    let is_quick = |encoded: &Encoded| {
+        bytes <= TRIAL_BYTES_MAX
+            && encoded
+                .decode_as(JsonDialect::Readable, EXPANSION_MAX * TRIAL_BYTES_MAX / jobs.len())
+                .is_ok_and(|json| !json.is_truncated)
+    };
+    if schemas.iter().flatten().flatten().flatten().all(is_quick) { bytes } else { usize::MAX }
 }
 
 /// Returns the response's body, and the number of jobs in it.
