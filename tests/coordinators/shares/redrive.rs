@@ -90,7 +90,7 @@ fn failed_jobs_are_shown_and_return_in_place_after_a_restart() {
         ("--dry-run", "would send 4 jobs"),
         ("--filter value.n==2", "sent 1 job back to shares in place"),
         ("--filter value.n==2", "do not match it: 3"),
-        ("--filter header.__dlq.errors.offset=='4'", "still wait: 2"),
+        ("--filter header['__dlq.errors.offset']=='4'", "still wait: 2"),
         ("", "sent 2 jobs"),
         ("", "has no failed jobs"),
     ] {

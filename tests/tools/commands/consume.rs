@@ -244,7 +244,7 @@ fn queue_whose_state_is_unavailable_does_not_look_empty() {
     let waited = cluster.ottla_via(1, &["consume", "jobs", "--share-group", "q", "--timeout", "5s"]).fails();
     assert!(waited.stdout.is_empty(), "{waited}");
     cluster.restart(3);
-    assert_eq!(cluster.ottla_via(1, &TAKE).stdout(), "a\n");
+    assert_eq!(cluster.ottla_via(1, &TAKE).arg("--yes").stdout(), "a\n");
 }
 
 #[test]

@@ -5,7 +5,7 @@ use std::io::{BufRead as _, BufReader};
 use std::process::Child;
 
 use serde_json::Value;
-use tests::tool::{Finished, Tool, signal};
+use tests::tool::{Finished, Tool};
 use tests::wait;
 
 use super::Fixture;
@@ -72,11 +72,11 @@ fn long_job_keeps_its_lock_holds_no_other_and_finishes_after_a_signal() {
     fixture.fill("jobs", "1", "k:1\nk:2\nk:3\n");
     let directory = tempfile::tempdir().unwrap();
     let gate = directory.path().join("gate");
-    let mut child = worker(&fixture, r#"cat; echo; until [ -e "$GATE" ]; do sleep 0.05; done"#)
-        .env("GATE", gate.to_str().unwrap())
-        .spawn();
+    // The command signals its worker, because the test's wrapper process would kill the worker soon after a signal.
+    let command =
+        r#"cat; echo; kill -TERM $PPID; while [ ! -e "$GATE" ] && kill -0 $PPID; do sleep 0.05; done"#;
+    let mut child = worker(&fixture, command).env("GATE", gate.to_str().unwrap()).spawn();
     assert_eq!(first_line(&mut child), "1");
-    signal(&child, "TERM");
     assert!(
         BufReader::new(child.stderr.as_mut().unwrap()).lines().any(|line| line.unwrap().contains("stopping"))
     );
@@ -85,10 +85,12 @@ fn long_job_keeps_its_lock_holds_no_other_and_finishes_after_a_signal() {
         metrics.lines().any(|line| line.contains(r#"ackType="Renew""#) && !line.ends_with(" 0"))
     });
     assert_eq!(partition(&fixture)["in_flight"], 1);
+    // Another worker starts without a question.
+    assert_eq!(worker(&fixture, "cat").args(["-n", "1"]).stdout(), "2");
     fs::write(gate, "").unwrap();
     let finished = Finished::from(child.wait_with_output().unwrap());
     assert!(finished.code == Some(0) && finished.stdout.is_empty(), "{finished}");
-    assert_eq!(worker(&fixture, "cat").stdout(), "23");
+    assert_eq!(worker(&fixture, "cat").stdout(), "3");
     assert_eq!(partition(&fixture)["retried"], 0);
 }
 
@@ -96,15 +98,12 @@ fn long_job_keeps_its_lock_holds_no_other_and_finishes_after_a_signal() {
 fn second_signal_ends_the_whole_command_and_releases_its_job() {
     let fixture = queue();
     fixture.fill("jobs", "1", "k:1\n");
-    let mut child = worker(&fixture, "trap '' TERM; echo started; sleep 600 | cat").spawn();
-    assert_eq!(first_line(&mut child), "started");
-    // A signal that follows at once is taken for an echo.
-    wait::until("the worker has ended", || {
-        signal(&child, "INT");
-        child.try_wait().unwrap().is_some()
-    });
-    // The output ends only when the pipeline has ended too.
-    let finished = Finished::from(child.wait_with_output().unwrap());
+    // A signal that follows another at once is taken for its echo, so the command sends many. It ignores SIGTERM.
+    let command =
+        "trap '' TERM; (sleep 100; echo survived) & while kill -INT $PPID; do sleep 0.2; done; echo survived";
+    // The output ends only when the background process has ended too.
+    let finished = worker(&fixture, command).run();
+    assert_eq!(finished.stdout, "");
     assert!(finished.stderr.contains("interrupted twice"), "{finished}");
     assert_eq!(worker(&fixture, "cat").stdout(), "1");
 }

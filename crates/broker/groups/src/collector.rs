@@ -164,6 +164,8 @@ fn collect_offsets(
     let has_partitions = node.config.get_bool(keys::OTTLA_METRICS_GROUP_PARTITIONS_ENABLE);
     let mut sums: HashMap<&Arc<str>, TopicTotals> = HashMap::new();
     let partitions = measured_partitions(group, image).into_iter();
+    // A negative offset is no position: such a commit only stores metadata.
+    let partitions = partitions.filter(|(.., committed)| committed.is_none_or(|offset| offset.0 >= 0));
     for (topic, index, committed) in partitions.filter(|(topic, ..)| image.topic(topic).is_some()) {
         let position = committed.unwrap_or(Offset::ZERO);
         let (lag, seconds) = lookups.lag(node, image, &group.group_id, (topic, index), position).unzip();

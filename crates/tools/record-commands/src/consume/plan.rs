@@ -32,7 +32,8 @@ pub(super) async fn plan(
         member.topics.is_empty() || member.topics.iter().any(|topic| layout.topics.contains_key(topic))
     };
     let competitors: Vec<&Member> = members.iter().flatten().filter(competes).collect();
-    if !competitors.is_empty() {
+    // With `--exec`, the command is one of the group's workers.
+    if !competitors.is_empty() && args.queue.exec.is_none() {
         let mut clients: Vec<&str> = competitors.iter().map(|member| &*member.client_id).collect();
         clients.sort_unstable();
         clients.dedup();
