@@ -1,6 +1,7 @@
 //! The replication of a cluster in which nobody has configured any.
 
 use model::ErrorCode;
+use protocol::messages::describe_configs::{DescribeConfigsRequest, DescribeConfigsResource};
 use serde_json::Value;
 use testkit::{RawBatch, requests};
 use tests::cluster::Cluster;
@@ -39,6 +40,16 @@ fn three_replicas_need_two_until_somebody_sets_a_minimum() {
         ["default", "two", "__consumer_offsets"].map(|topic| min_isr(&cluster, topic)),
         ["2", "1", "2"]
     );
+    let resource = |topic: &str| DescribeConfigsResource {
+        resource_type: 2,
+        resource_name: topic.into(),
+        configuration_keys: Some(vec!["min.insync.replicas".into()]),
+        ..DescribeConfigsResource::default()
+    };
+    let both =
+        DescribeConfigsRequest { resources: ["default", "two"].map(resource).into(), ..Default::default() };
+    let described = cluster.connect(1).answer(&both, 4).results;
+    assert_eq!([0, 1].map(|index| described[index].configs[0].value.as_deref()), [Some("2"), Some("1")]);
 
     cluster.stop(2);
     cluster.stop(3);

@@ -86,8 +86,8 @@ class Pipeline:
         assert self.own(topic) == file
 
     def findings(self, check: str) -> list[str]:
-        items = json.JSONDecoder().raw_decode(self.shell.run("cluster health -o json")[1])[0]["items"]
-        return sorted({item["message"] for item in items if item["check"] == check})
+        items = json.JSONDecoder().raw_decode(self.shell.run("doctor -o json")[1])[0]["items"]
+        return sorted({item["finding"] for item in items if item["check"] == check})
 
 
 type Apply = Callable[[str, Settings], None]

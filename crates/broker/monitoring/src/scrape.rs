@@ -96,7 +96,9 @@ impl Scraper {
                 collector.collect(now, &mut families);
             }
         }
-        process::collect(runtime, &mut memory, now.wall, &mut families);
+        // Alerts compare the uptime with counters, so a step of the wall clock must not change it.
+        families.set(catalog::UPTIME, &[], monitoring.map_or(0, |it| u64::from(it.history.uptime_s())));
+        process::collect(runtime, &mut memory, &mut families);
         families.set(catalog::SCRAPE_SECONDS, &[], memory.took.as_secs_f64());
         families.set(catalog::NAMES_WITHHELD, &[], families.has_withheld());
         let text = families.encode();

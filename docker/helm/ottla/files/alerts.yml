@@ -45,6 +45,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} does not respond"
           action: "Start the node if it is down. If it runs, check the network and its advertised.listeners."
+      - alert: KafkaClusterAbsent
+        expr: "group by (kafka_cluster) (max_over_time(up{job=~\"kafka.*\"}[1h])) unless group by (kafka_cluster) (up{job=~\"kafka.*\"})"
+        for: 3m
+        labels: {severity: critical}
+        annotations:
+          summary: "Prometheus has no targets for cluster {{ $labels.kafka_cluster }}, so none of its other alerts can fire"
+          action: "Start the cluster's nodes. If they run, check why Prometheus does not discover them."
       - alert: KafkaMetricsWithheld
         expr: "ottla_scrape_names_withheld > 0"
         for: 5m
@@ -81,14 +88,14 @@ groups:
           summary: "The clock of {{ $labels.instance }} was stepped"
           action: "Synchronize the clocks with NTP. Record timestamps, retention and certificate validity depend on them."
       - alert: KafkaTaskPanicked
-        expr: "increase(ottla_task_panics_total{policy!=\"isolated\"}[10m]) > 0"
+        expr: "increase(ottla_task_panics_total{policy!=\"isolated\"}[10m]) > 0 or (ottla_task_panics_total{policy!=\"isolated\"} > 0 and on (kafka_cluster, instance) ottla_uptime_seconds < 600)"
         for: 0m
         labels: {severity: warning}
         annotations:
           summary: "A background task of {{ $labels.instance }} panicked"
           action: "Search the node's log for `panicked`, and report the bug. The task is restarted; if it keeps failing, restart the node."
       - alert: KafkaRequestPanicked
-        expr: "increase(ottla_task_panics_total{policy=\"isolated\"}[10m]) > 0"
+        expr: "increase(ottla_task_panics_total{policy=\"isolated\"}[10m]) > 0 or (ottla_task_panics_total{policy=\"isolated\"} > 0 and on (kafka_cluster, instance) ottla_uptime_seconds < 600)"
         for: 0m
         labels: {severity: warning}
         annotations:
@@ -116,7 +123,7 @@ groups:
           summary: "{{ $value }} partitions of {{ $labels.instance }} are under-replicated"
           action: "Look for a broker that is down, slow or out of disk space; `ottla partition list --unhealthy` names the replicas."
       - alert: KafkaRecordsMayBeLost
-        expr: "increase(kafka_controller_controllerstats_uncleanleaderelections_total[10m]) > 0"
+        expr: "increase(kafka_controller_controllerstats_uncleanleaderelections_total[10m]) > 0 or (kafka_controller_controllerstats_uncleanleaderelections_total > 0 and on (kafka_cluster, instance) ottla_uptime_seconds < 600)"
         for: 0m
         labels: {severity: critical}
         annotations:
@@ -165,7 +172,7 @@ groups:
           summary: "Table {{ $labels.table }} of cluster {{ $labels.kafka_cluster }} is not being written"
           action: "Remove the cause that `ottla table describe TABLE` gives. A stopped table also needs `ottla table resume TABLE`."
       - alert: KafkaTableIncomplete
-        expr: "max by (kafka_cluster, table) (increase(ottla_table_invalid_records_total[10m]) + increase(ottla_table_lost_offsets_total[10m])) > 0"
+        expr: "min by (kafka_cluster, table) (ottla_table_last_incident_age_seconds) < 600"
         for: 1m
         labels: {severity: warning}
         annotations:
@@ -267,18 +274,18 @@ groups:
           summary: "Group {{ $labels.consumergroup }} is {{ $value | humanizeDuration }} behind on {{ $labels.topic }}"
           action: "Find what slows its consumers down; `ottla group lag GROUP --partitions --sample 10s` shows their rates."
       - alert: KafkaGroupStandsStill
-        expr: "(sum by (kafka_cluster, consumergroup, topic) (kafka_consumergroup_lag unless ottla_group_lag_seconds == 0) or sum by (kafka_cluster, consumergroup, topic) (kafka_consumergroup_lag_sum unless ottla_group_lag_seconds_max == 0 unless on (kafka_cluster, consumergroup, topic) kafka_consumergroup_lag)) > 0 and on (kafka_cluster, consumergroup, topic) (ottla_group_partitions{state=~\"stuck|blocked|rebalancing|stopped\"} or (sum by (kafka_cluster, consumergroup, topic) (changes(kafka_consumergroup_current_offset[15m])) == 0 unless on (kafka_cluster, consumergroup, topic) ottla_group_partitions)) unless on (kafka_cluster, consumergroup, topic) ottla_group_needs_attention == 0"
-        for: 15m
+        expr: "(sum by (kafka_cluster, consumergroup, topic) (kafka_consumergroup_lag unless ottla_group_lag_seconds == 0) or sum by (kafka_cluster, consumergroup, topic) (kafka_consumergroup_lag_sum unless ottla_group_lag_seconds_max == 0 unless on (kafka_cluster, consumergroup, topic) kafka_consumergroup_lag)) > 0 and on (kafka_cluster, consumergroup, topic) (ottla_group_partitions{state=~\"stuck|unassigned|blocked|rebalancing|stopped\"} or (sum by (kafka_cluster, consumergroup, topic) (changes(kafka_consumergroup_current_offset[30m])) == 0 and on (kafka_cluster, consumergroup, topic) kafka_consumergroup_lag offset 15m > 0 unless on (kafka_cluster, consumergroup, topic) ottla_group_partitions)) unless on (kafka_cluster, consumergroup, topic) ottla_group_needs_attention == 0"
+        for: 1m
         labels: {severity: warning}
         annotations:
           summary: "Group {{ $labels.consumergroup }} has {{ $value }} unread records in {{ $labels.topic }}, and an offset that does not move"
           action: "`ottla doctor` names the partition, its consumer, and the record or transaction that it waits at."
       - alert: KafkaClientsRefused
-        expr: "sum by (kafka_cluster, reason) (increase(ottla_client_troubles_total{reason=~\"batch_too_large|invalid_.*|denied|unsupported_version|join_refused|fenced\"}[5m])) > 0"
+        expr: "sum by (kafka_cluster, user, reason) (ottla_client_refusals) > 0 or (sum by (kafka_cluster, reason) (increase(ottla_client_troubles_total{reason=~\"batch_too_large|invalid_.*|denied|unsupported_version|join_refused|fenced\"}[5m])) > 0 unless on (kafka_cluster, reason) ottla_client_refusals)"
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "Cluster {{ $labels.kafka_cluster }} keeps refusing requests: {{ $labels.reason }}"
+          summary: "Cluster {{ $labels.kafka_cluster }} keeps refusing requests{{ with $labels.user }} of {{ . }}{{ end }}: {{ $labels.reason }}"
           action: "`ottla doctor` names the clients and the fix."
       - alert: KafkaTransactionOpen
         expr: "kafka_server_replicamanager_partitionswithlatetransactionscount > 0"
@@ -292,8 +299,8 @@ groups:
         for: 0m
         labels: {severity: warning}
         annotations:
-          summary: "Share group {{ $labels.group }} has discarded jobs of {{ $labels.topic }}-{{ $labels.partition }}, the last at offset {{ $value | printf \"%.0f\" }}"
-          action: "The jobs stay in the topic until retention deletes them, and `ottla share describe GROUP` shows their offsets. To keep further ones, give the group a dead-letter topic and an ottla.share.retry.delay.ms."
+          summary: "Share group {{ $labels.group }} has failed jobs in {{ $labels.topic }}-{{ $labels.partition }}, the last at offset {{ $value | printf \"%.0f\" }}"
+          action: "Fix the cause, and run `ottla share redrive GROUP`. Retention keeps the jobs for the group's ottla.share.failed.hold.ms. With an ottla.share.retry.delay.ms, jobs outlast a short outage."
       - alert: KafkaJobLocksExpire
         expr: "ottla_share_group_locks_expiring"
         for: 0m

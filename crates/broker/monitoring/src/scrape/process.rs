@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use metric_catalog::catalog;
 use metric_catalog::families::Families;
-use model::Millis;
 use node::clock;
 use storage::fs::MapCache;
 use tokio::runtime::Handle;
@@ -13,7 +12,7 @@ use tokio::time::Instant;
 use super::{ScrapeState, jmx};
 use platform::process_stat::ProcessStat;
 
-pub(super) fn collect(runtime: &Handle, memory: &mut ScrapeState, now: Millis, families: &mut Families) {
+pub(super) fn collect(runtime: &Handle, memory: &mut ScrapeState, families: &mut Families) {
     let stat = ProcessStat::read();
     families.set_if_known(catalog::PROCESS_CPU, stat.cpu_seconds);
     families.set_if_known(catalog::PROCESS_RESIDENT, stat.resident_bytes);
@@ -24,9 +23,6 @@ pub(super) fn collect(runtime: &Handle, memory: &mut ScrapeState, now: Millis, f
     families.set(catalog::LOG_MAPS, &[], MapCache::of_process().live_maps());
     families.set_if_known(catalog::PROCESS_THREADS, stat.threads);
     families.set_if_known(catalog::PROCESS_START, stat.start_time_seconds);
-    #[allow(clippy::cast_precision_loss)]
-    let uptime = stat.start_time_seconds.map(|started| (now.0 as f64 / 1e3 - started).max(0.0));
-    families.set_if_known(catalog::UPTIME, uptime);
     families.set(catalog::CLOCK_STEPS, &[], clock::step_count());
     families.set_if_known(catalog::MEMORY_AVAILABLE, stat.available_bytes);
     families.set_if_known(catalog::MEMORY_FREE, stat.free_bytes);
