@@ -158,6 +158,10 @@ fn callers_reach_a_tls_listener_without_the_nodes_certificate() {
     ];
     let (_broker, api) = start(&[tls.as_slice(), &optional].concat());
     assert_eq!(write(&api, &[]), "403");
+
+    // A node that replicates in plaintext may have no truststore.
+    let (_broker, api) = start(&[&keystore, "listeners=PLAINTEXT://127.0.0.1:0,SSL://127.0.0.1:0"]);
+    assert_eq!(write(&api, &[]), "200");
 }
 
 /// Posts a value, and returns the status.

@@ -5,7 +5,7 @@ use std::pin::Pin;
 use std::sync::{Arc, OnceLock};
 
 use client::ClientOptions;
-use config::{HttpEndpoint, Secret};
+use config::{Config, HttpEndpoint, Listener, Secret};
 use connection_auth::user_and_password;
 use console::AccessControl as _;
 use futures_util::future::BoxFuture;
@@ -111,8 +111,7 @@ fn converted(rest::Response { status, media_type, headers, body }: rest::Respons
 
 impl Host for BrokerHost {
     fn bootstrap(&self, caller: &Caller<'_>) -> Result<Bootstrap, String> {
-        let config = &self.node.config;
-        let listener = HttpEndpoint::REST.security_listener(config).ok_or("there is no broker listener")?;
+        let listener = kafka_listener(&self.node.config).ok_or("there is no broker listener")?;
         let bound = self.listeners.get().into_iter().flatten().find(|bound| *bound.name == *listener.name);
         let bound = bound.ok_or_else(|| format!("listener {} is not open", listener.name))?;
         let tls = match self.tls.get() {
@@ -150,6 +149,20 @@ impl Host for BrokerHost {
     fn count_memory(&self, bytes: usize) -> Box<dyn Send + Sync> {
         Box::new(self.account.reservation(Kind::Handlers).with_allocated(bytes))
     }
+}
+
+/// Returns the listener through which the API reaches the brokers. Anonymous callers have the same permissions on all, and a plaintext
+/// inter-broker listener needs no truststore.
+fn kafka_listener(config: &Config) -> Option<Listener> {
+    let of_callers = HttpEndpoint::REST.security_listener(config)?;
+    let inter_broker = config.inter_broker_listener_name();
+    let is_usable = |listener: &Listener| {
+        listener.name.eq_ignore_ascii_case(&inter_broker)
+            && !listener.protocol.has_tls()
+            && !listener.protocol.has_sasl()
+    };
+    let plaintext = config.broker_listeners().into_iter().find(is_usable);
+    plaintext.filter(|_| !of_callers.protocol.has_sasl()).or(Some(of_callers))
 }
 
 fn peer_login(Login { mechanism, text, .. }: Login<'_>) -> Result<PeerLogin, &'static str> {
