@@ -134,7 +134,6 @@ fn changes_are_previewed_and_confirmed_in_dialogs() {
     page.confirm(Some(SCRIPT));
     page.wait_for_text("main", "No group has read anything yet");
 
-    redrive_failed_jobs(&mut page, &broker);
     start_and_end_maintenance(&mut page);
     show_a_root_cause_and_a_move(&mut page);
     assert_ne!(page.browser.run("document.title"), "run");
@@ -142,7 +141,11 @@ fn changes_are_previewed_and_confirmed_in_dialogs() {
     assert!(errors.iter().all(|error| error.contains("409")), "{errors:?}");
 }
 
-fn redrive_failed_jobs(page: &mut Session, broker: &BrokerProcess) {
+#[test]
+#[ignore = "tier 2: needs chromium"]
+fn failed_jobs_are_shown_and_redriven() {
+    let (broker, console) = super::start();
+    let mut page = Session { browser: Browser::start(), console };
     broker.ottla(&["config", "set", "group:packers", "share.auto.offset.reset=earliest"]).succeeds();
     broker.ottla(&["produce", "jobs", "--create"]).stdin("pack a\npack b\npack c\n").succeeds();
     broker.ottla(&["consume", "jobs", "--share-group", "packers", "-n", "2", "--ack", "reject"]).succeeds();
@@ -165,6 +168,7 @@ fn redrive_failed_jobs(page: &mut Session, broker: &BrokerProcess) {
     page.review("redriven", "Sent 2 jobs back");
     page.click("Close");
     page.wait_for_text("main", "The group has no failed jobs");
+    assert_eq!(page.browser.console_errors(), Vec::<String>::new());
 }
 
 fn start_and_end_maintenance(page: &mut Session) {
