@@ -5,7 +5,6 @@
 //! If its users authenticate over TLS, the console also serves TLS, on the same port and with the same
 //! certificate as that listener. Plain HTTP is then limited to loopback connections.
 
-mod access;
 mod host;
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
@@ -28,8 +27,7 @@ use storage::fs::serving::run_blocking;
 use supervisor::Task;
 
 use crate::broker::Broker;
-use crate::own_client;
-pub(crate) use access::BrokerAccess;
+use crate::own_client::{self, BrokerAccess};
 use host::BrokerHost;
 
 const REMOTE_REFUSAL: &str = "Ottla's console accepts only connections from inside its container.\n\n\

@@ -1,5 +1,7 @@
 //! How the console and the HTTP API connect to their own cluster.
 
+mod access;
+
 use std::net::{IpAddr, Ipv4Addr};
 use std::sync::Arc;
 
@@ -7,6 +9,8 @@ use config::{Config, Listener};
 use http_listeners::bind::BoundListener;
 use network::tls::ClientTls;
 use node::peers::anonymous_tls;
+
+pub(crate) use access::BrokerAccess;
 
 /// Returns the address at which this process reaches one of its own listeners.
 pub(crate) fn bootstrap(listener: &BoundListener, has_tls: bool) -> (String, u16) {

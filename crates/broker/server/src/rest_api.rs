@@ -23,9 +23,8 @@ use security::Mechanism;
 use storage::fs::serving::run_blocking;
 use timebase::Now;
 
-use crate::console::BrokerAccess;
 use crate::introduction::Tickets;
-use crate::own_client;
+use crate::own_client::{self, BrokerAccess};
 
 static SPEC: EndpointSpec = EndpointSpec {
     name: HttpEndpoint::REST.name,

@@ -1,4 +1,4 @@
-//! Tells the console what this broker knows about credentials, ACLs and client addresses.
+//! Tells the console and the HTTP API what this broker knows about credentials, ACLs and client addresses.
 
 use std::hash::{BuildHasher as _, RandomState};
 use std::net::IpAddr;
