@@ -118,6 +118,7 @@ def auto_creation_meets_the_rules(cluster: SharedCluster, provider: Provider, ow
     for entry in ("not pay.Auto", '"pay.Auto","allowed":false,"rule":"rejected with POLICY_VIOLATION'):
         until(lambda: entry in cluster.logs(), 60, f"the log has {entry}")  # noqa: B023
     assert '"Create","resource_type":"Topic","resource_name":"pay.Auto","allowed":true' not in cluster.logs()
+    cluster.admin().awaits("doctor", "User:alice could not create topic pay.Auto: tenant payments allows a name")
     owner.awaits("config get topic:pay.auto -o json", "86400000")
     owner.refuses("produce pay.Auto --create --value a", "POLICY_VIOLATION")
     assert "pay.Auto" not in owner.says("topic list")
