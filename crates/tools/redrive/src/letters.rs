@@ -21,7 +21,7 @@ use crate::failed::{self, Listed};
 use crate::filter::Matcher;
 use crate::letter::Letter;
 use crate::position::Position;
-use crate::progress::Progress;
+use crate::progress::{Progress, helper_name};
 use crate::reader::small_reader;
 use crate::writer::Writer;
 use crate::{FailedJobs, LetterBounds, Redrive, Summary};
@@ -98,6 +98,12 @@ pub(crate) async fn scan(
             writer.write(Vec::new(), &erasures).await.result?;
         }
         // Nothing must be written unless it can be remembered.
+        if !is_exclusive && !progress.has_setting() {
+            let name = helper_name(group);
+            return Err(ClientError::Invalid(format!(
+                "a redrive on these brokers needs Write on transactional id {name}, and Read on group {name}"
+            )));
+        }
         progress.save().await?;
     }
     ranges.retain(|_, range| !range.is_empty());

@@ -3,6 +3,8 @@
 //! The position is a setting of the group, which does not expire. A setting cannot be part of a transaction, so each transaction also
 //! commits the position as the metadata of a helper group's offsets. That covers a run that is killed, or overtaken by another, before
 //! it saves the setting. The offsets themselves are −1, so the helper group has no lag.
+//!
+//! Apache Kafka lacks the setting, so there the position lasts only as long as committed offsets do.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -35,8 +37,8 @@ pub(crate) struct Progress<'a> {
     pub(crate) topic: Arc<Topic>,
     /// The position to save.
     pub(crate) position: Position,
-    /// The setting, as it was last read or saved.
-    saved: String,
+    /// The setting, as it was last read or saved. `None` if the brokers lack it.
+    saved: Option<String>,
     /// The position that transactions have committed.
     pub(crate) committed: Position,
     /// The partitions with a committed position that is void, because the user has unset the setting.
@@ -55,7 +57,7 @@ impl<'a> Progress<'a> {
             Err(error) if error.code() == Some(ErrorCode::UnknownTopicOrPartition) => return Ok(None),
             topic => topic?,
         };
-        let position = Position::parse(&saved, topic.id)?;
+        let position = Position::parse(saved.as_deref().unwrap_or_default(), topic.id)?;
         let committed = Position::empty(topic.id);
         let mut progress = Self { cluster, group, topic, position, saved, committed, void: Vec::new() };
         progress.read_committed(is_exclusive).await?;
@@ -93,7 +95,8 @@ impl<'a> Progress<'a> {
             }
             groups => groups?,
         };
-        let is_unset = !self.saved.starts_with(&self.topic.id.to_string());
+        let is_unset =
+            self.saved.as_ref().is_some_and(|saved| !saved.starts_with(&self.topic.id.to_string()));
         for partition in groups.iter().flat_map(|group| &group.topics).flat_map(|topic| &topic.partitions) {
             ClientError::check(partition.error_code, None, what)?;
             match partition.metadata.as_deref().filter(|text| !text.is_empty()) {
@@ -103,6 +106,11 @@ impl<'a> Progress<'a> {
             }
         }
         Ok(())
+    }
+
+    /// Returns whether the position can be stored without a transaction.
+    pub(crate) fn has_setting(&self) -> bool {
+        self.saved.is_some()
     }
 
     /// Returns the offsets to read, by partition.
@@ -135,8 +143,14 @@ impl<'a> Progress<'a> {
 
     /// Returns the offset to commit with the letters `sent` of one partition.
     pub(crate) fn offset_after(&self, partition: i32, sent: &Position) -> Result<GroupOffset, ClientError> {
+        let Some(saved) = &self.saved else {
+            let mut all = self.position.only(partition);
+            all.merge(&self.committed.only(partition));
+            all.merge(sent);
+            return Ok(self.offset(partition, all.text_within(METADATA_BYTES_MAX)?));
+        };
         // Not `self.position`: a letter that is committed and not saved must be one whose job was written.
-        let mut all = Position::parse(&self.saved, self.topic.id)?.only(partition);
+        let mut all = Position::parse(saved, self.topic.id)?.only(partition);
         all.merge(&self.committed.only(partition));
         all.merge(sent);
         let text = all.text_within(METADATA_BYTES_MAX).or_else(|_| sent.text_within(METADATA_BYTES_MAX))?;
@@ -149,16 +163,17 @@ impl<'a> Progress<'a> {
 
     /// Saves the position if it has changed, together with what another run has saved meanwhile.
     pub(crate) async fn save(&mut self) -> Result<(), ClientError> {
-        if self.position.to_text()? == self.saved {
+        let Some(saved) = &self.saved else { return Ok(()) };
+        if self.position.to_text()? == *saved {
             return Ok(());
         }
         let (_, current) = settings::read(self.cluster, self.group).await?;
-        if current != self.saved {
+        if let Some(current) = current.filter(|current| current != saved) {
             self.position.merge(&Position::parse(&current, self.topic.id)?);
         }
         let text = self.position.to_text()?;
         settings::save(self.cluster, self.group, &text).await?;
-        self.saved = text;
+        self.saved = Some(text);
         Ok(())
     }
 }

@@ -14,8 +14,11 @@ const POSITION: &str = OTTLA_SHARE_REDRIVE_POSITION.name();
 const SPREAD_TIMEOUT: Duration = Duration::from_secs(3);
 const SPREAD_INTERVAL: Duration = Duration::from_millis(10);
 
-/// Returns the dead-letter topic if there is one, and the saved position.
-pub(crate) async fn read(cluster: &Cluster, group: &str) -> Result<(Option<String>, String), ClientError> {
+/// Returns the dead-letter topic if there is one, and the saved position unless the brokers lack that setting.
+pub(crate) async fn read(
+    cluster: &Cluster,
+    group: &str,
+) -> Result<(Option<String>, Option<String>), ClientError> {
     let resources = [Resource::new(ResourceKind::Group, group)];
     let mut settings = Vec::new();
     for (_, described) in
@@ -25,7 +28,9 @@ pub(crate) async fn read(cluster: &Cluster, group: &str) -> Result<(Option<Strin
     }
     let value =
         |name: &str| settings.iter().find(|it| *it.name == *name)?.value.as_deref().map(str::to_owned);
-    Ok((value(TOPIC).filter(|topic| !topic.is_empty()), value(POSITION).unwrap_or_default()))
+    let position =
+        settings.iter().any(|it| *it.name == *POSITION).then(|| value(POSITION).unwrap_or_default());
+    Ok((value(TOPIC).filter(|topic| !topic.is_empty()), position))
 }
 
 pub(crate) fn no_topic(group: &str) -> ClientError {
