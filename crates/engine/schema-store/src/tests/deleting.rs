@@ -89,8 +89,11 @@ fn an_id_names_a_live_version_and_otherwise_the_newest() {
         let found = registry.get(&format!("/schemas/ids/1{query}"));
         json!([found["subject"], found["version"], found["deleted"]])
     };
-    for _ in 0..2 {
+    // A soft-deleted version outlasts a new registration of its schema only if something refers to it.
+    for number in [1, 2] {
         registry.register("a", &schema(1));
+        registry.register("user", &referrer("User", &[("R", "a", number)]));
+        registry.delete("/subjects/user");
         registry.delete("/subjects/a");
     }
     assert_eq!(named(&mut registry, ""), json!(["a", 2, true]));
