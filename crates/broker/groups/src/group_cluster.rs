@@ -108,7 +108,7 @@ impl GroupSettings<'_> {
                 let max = key.bound_keys.max.and_then(broker_setting).unwrap_or(i64::MAX);
                 number.min(max).max(min)
             }
-            _ => key.broker_key.and_then(broker_setting).unwrap_or(0),
+            _ => key.broker_key.and_then(broker_setting).or_else(|| key.default?.parse().ok()).unwrap_or(0),
         }
     }
 

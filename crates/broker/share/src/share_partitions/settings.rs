@@ -126,6 +126,7 @@ mod tests {
         let defaults = SharePartitionConfig { delivery_count_limit: 7, ..SharePartitionConfig::default() };
         let other = ShareSettings::of(&live, "other");
         assert_eq!(other.partition, defaults);
+        assert_eq!(other.failed_hold_ms, 7 * 24 * 3_600_000);
         assert_eq!((other.reset, other.isolation), (OffsetReset::Latest, FetchIsolation::TxnCommitted));
 
         let own = ShareSettings::of(&live, "g");

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use model::Uuid;
 
-use super::{MemberSpec, Partitions};
+use super::{MemberSpec, Partitions, have_equal_topics};
 
 /// Assigns each partition that has one reader to another subscriber too: to one that had it before, unless that has its share, or
 /// else to the one with the fewest partitions. `assigned` has an entry for each of `members`.
@@ -37,6 +37,30 @@ pub(in crate::group) fn add_second_readers(
             by_load.insert((loads[second], second));
             assigned[second].entry(topic_id).or_default().insert(partition);
         }
+    }
+    if have_equal_topics(members) {
+        even_out(&mut assigned, loads);
+    }
+}
+
+/// Moves partitions from the member with the most to the one with the fewest, until they differ by at most one.
+fn even_out(assigned: &mut [&mut Partitions], loads: Vec<usize>) {
+    let mut by_load: BTreeSet<(usize, usize)> = loads.into_iter().zip(0..).collect();
+    while let (Some((fewest, to)), Some((most, from))) = (by_load.pop_first(), by_load.pop_last())
+        && most > fewest + 1
+    {
+        let is_new = |(topic_id, partition): &(Uuid, i32)| {
+            assigned[to].get(topic_id).is_none_or(|it| !it.contains(partition))
+        };
+        let moved = assigned[from]
+            .iter()
+            .flat_map(|(id, partitions)| partitions.iter().map(move |it| (*id, *it)))
+            .find(is_new);
+        let Some((topic_id, partition)) = moved else { return };
+        assigned[from].entry(topic_id).or_default().remove(&partition);
+        assigned[from].retain(|_, partitions| !partitions.is_empty());
+        assigned[to].entry(topic_id).or_default().insert(partition);
+        by_load.extend([(fewest + 1, to), (most - 1, from)]);
     }
 }
 

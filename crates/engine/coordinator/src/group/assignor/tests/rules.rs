@@ -106,7 +106,7 @@ fn each_partition_of_a_share_group_gets_a_second_reader_and_the_load_stays_even(
             let readers = |partition: i32| text.matches(&partition.to_string()).count();
             assert!((0..count).all(|partition| readers(partition) >= group.len().min(2)), "{text}");
             let loads = || text.split(' ').map(str::len);
-            assert!(loads().max().unwrap() <= loads().min().unwrap() + 2, "{text}");
+            assert!(loads().max().unwrap() <= loads().min().unwrap() + 1, "{text}");
             group = parse(&text);
             if round == 1 && members > 1 {
                 group.pop_first();
