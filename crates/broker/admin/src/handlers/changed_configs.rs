@@ -31,7 +31,8 @@ pub(super) async fn apply_changes(
     let accepted = wanted.iter().flatten().flatten().cloned().collect();
     let mut altered = alter(accepted).await.into_iter();
     let answers = wanted.into_iter().map(|wanted| {
-        let missing = || Err(ErrorCode::UnknownServerError.into());
+        let missing =
+            || Err(ApiError::new(ErrorCode::UnknownServerError, "the controller returned no result"));
         let error = match wanted {
             Ok(Some(_)) => altered.next().unwrap_or_else(missing).err(),
             Ok(None) => None,

@@ -55,7 +55,7 @@ async fn create(context: RequestContext, creations: Vec<AclCreation>) -> CreateA
         let _ = context.may(ResourceType::Cluster, CLUSTER_NAME);
     }
     let mut created = created.into_iter();
-    let missing = || Err(ErrorCode::UnknownServerError.into());
+    let missing = || Err(ApiError::new(ErrorCode::UnknownServerError, "the controller returned no result"));
     let results =
         checked.into_iter().map(|checked| checked.and_then(|()| created.next().unwrap_or_else(missing)));
     response(results.collect())

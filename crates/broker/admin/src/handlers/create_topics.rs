@@ -67,7 +67,8 @@ async fn create(context: RequestContext, request: CreateTopicsRequest) -> Create
     let mut budget = ResponseBudget::new(&context);
     let mut topics = Vec::with_capacity(request.topics.len());
     for (index, topic) in request.topics.iter().enumerate() {
-        let missing = || Err(ErrorCode::UnknownServerError.into());
+        let missing =
+            || Err(ApiError::new(ErrorCode::UnknownServerError, "the controller returned no result"));
         let result = match refused.remove(&index) {
             Some(error) => Err(error),
             None => created.next().unwrap_or_else(missing),

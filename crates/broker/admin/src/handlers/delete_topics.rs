@@ -93,7 +93,9 @@ async fn delete(context: RequestContext, request: DeleteTopicsRequest) -> Delete
     for found in found {
         let response = match found {
             Ok((name, id)) => {
-                let deleted = deleted.next().unwrap_or_else(|| Err(ErrorCode::UnknownServerError.into()));
+                let deleted = deleted.next().unwrap_or_else(|| {
+                    Err(ApiError::new(ErrorCode::UnknownServerError, "the controller returned no result"))
+                });
                 result(Some(name), id, deleted)
             }
             Err(Some((name, id, error))) => result(name, id, Err(error)),
