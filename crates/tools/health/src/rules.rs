@@ -4,14 +4,16 @@ mod causes;
 mod leadership;
 mod nodes;
 mod partitions;
+mod problem;
 mod related;
 #[cfg(test)]
 mod tests;
 
-pub use causes::{Problem, blocked_groups, by_cause, leaderless};
+pub use causes::{blocked_groups, by_cause, leaderless};
 pub(crate) use leadership::uneven_leadership;
 pub(crate) use partitions::topic_settings;
 pub use partitions::{offline_partitions, under_replicated_partitions};
+pub use problem::Problem;
 pub use related::by_client;
 
 use std::collections::HashSet;

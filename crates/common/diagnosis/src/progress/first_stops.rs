@@ -59,7 +59,9 @@ impl FirstStops {
             {
                 stop.evidence = current;
             }
-            partition.owner.inspect(|owner| _ = by_owner.remove(owner));
+            if let Some(owner) = partition.owner {
+                by_owner.remove(&owner);
+            }
             true
         });
         let new = by_owner

@@ -113,7 +113,7 @@ impl<'a> Rules<'a, '_> {
                 finding.message.push_str(&format!(". The group's settings allow a delay of {}", span_ms(ms)));
             }
             ExpectedDelay::Ms(ms) => {
-                finding.message.push_str(&format!(". The group's {EXPECTED_DELAY} allows {}", span_ms(ms)))
+                finding.message.push_str(&format!(". The group's {EXPECTED_DELAY} allows {}", span_ms(ms)));
             }
             _ => finding.advice = Some(DELAY_ADVICE),
         }
@@ -295,7 +295,7 @@ impl<'a> Rules<'a, '_> {
         let later = stops.later(worst);
         if later > 0 {
             predicate.push_str(&format!(
-                ". This partition stopped first, and {} of the client since",
+                ". This partition stopped first, and {} followed",
                 plural(later, "other")
             ));
         }

@@ -10,10 +10,11 @@ use client::{Partition, Topic};
 use model::BrokerId;
 
 use super::partitions::{is_under_replicated, list, refuses_writes};
+use super::problem::Problem;
 use super::related::by_client;
 use crate::checks;
 use crate::snapshot::Snapshot;
-use crate::{Check, Finding, Severity};
+use crate::{Check, Finding};
 
 /// The checks that mean that a broker cannot serve or replicate some of its partitions.
 const BROKER_FAILURES: [&Check; 6] = [
@@ -33,37 +34,6 @@ const NEEDED_TOPICS: [(&Check, &str); 4] = [
 ];
 /// The subject of the finding from [`blocked_groups`].
 const BLOCKED_GROUPS: &str = "groups";
-
-/// Root causes, and the findings that follow from them.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Problem {
-    /// Never empty. Several causes share a problem if they share a consequence.
-    pub causes: Vec<Finding>,
-    pub consequences: Vec<Finding>,
-}
-
-impl Problem {
-    /// Returns the words that introduce the consequences. A client's trouble is not known to be the cause of its group's findings.
-    #[must_use]
-    pub fn heading(&self) -> &'static str {
-        if self.causes.iter().all(|cause| cause.groups.is_empty()) {
-            "As a result"
-        } else {
-            "In the same group"
-        }
-    }
-
-    /// Returns the causes, then the consequences.
-    pub fn findings(&self) -> impl Iterator<Item = &Finding> {
-        self.causes.iter().chain(&self.consequences)
-    }
-
-    /// Returns the most urgent severity of the causes and the consequences.
-    #[must_use]
-    pub fn severity(&self) -> Severity {
-        self.findings().map(|finding| finding.severity).min().unwrap_or(Severity::Warning)
-    }
-}
 
 /// Arranges `findings`, which were made from `snapshot`, into problems, the most urgent first. Each finding appears exactly once, and
 /// findings keep their order within a problem.
@@ -215,6 +185,7 @@ mod tests {
     use super::super::evaluate;
     use super::super::tests::cluster;
     use super::*;
+    use crate::Severity;
     use crate::snapshot::Quorum;
 
     /// Returns one line per finding, with consequences indented, and without the lists of names.

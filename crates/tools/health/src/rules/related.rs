@@ -2,7 +2,7 @@
 
 use std::collections::{HashMap, HashSet};
 
-use super::Problem;
+use super::problem::Problem;
 use crate::{Check, Finding, checks};
 
 /// The checks of a group on which a member's trouble may bear.
