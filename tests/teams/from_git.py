@@ -157,7 +157,7 @@ def pruning_skips_the_audit_log_and_reports_lost_owners(pipeline: Pipeline) -> N
     shell.awaits("topic list --internal", "ottla-audit")
     assert "ottla-audit" not in shell.says("topic list")
     assert pipeline.findings("KafkaTenantWithoutOwners") == []
-    everything = AclBindingFilter(ResourceType.ANY, None, ResourcePatternType.ANY, None, None, AclOperation.ANY, AclPermissionType.ANY)
+    everything = AclBindingFilter(ResourceType.ANY, None, ResourcePatternType.ANY, None, None, AclOperation.ANY, AclPermissionType.ANY)  # type: ignore[arg-type]
     assert len(pipeline.admin.delete_acls([everything])[everything].result(60)) == 4
     until(lambda: pipeline.findings("KafkaTenantWithoutOwners") == ["Tenant payments has no owners"], 60, "the tenant is reported")
     shell.says(TENANT)

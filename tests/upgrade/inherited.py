@@ -39,7 +39,7 @@ def upgrade_and_roll_back(previous: Path, current: Path) -> None:
         cluster.create_topic("pay.new", [[0]], TABLE)
         admin = AdminClient({"bootstrap.servers": cluster.bootstrap, "log_level": 0})
         with warnings.catch_warnings(action="ignore"):
-            replaced = admin.alter_configs([ConfigResource("topic", topic, set_config={"segment.ms": DAY_MS}) for topic in ("pay.old", "pay.new")])
+            replaced = admin.alter_configs([ConfigResource("topic", topic, set_config={"segment.ms": str(DAY_MS)}) for topic in ("pay.old", "pay.new")])
         for result in replaced.values():
             result.result(60)
         for turn, binary in enumerate((previous, current), 1):
