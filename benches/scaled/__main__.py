@@ -56,7 +56,7 @@ class Model:
                 reports = [self.generator.run(machines, f"{row.options()} {disks} -w {warm_up} -d {self.seconds}")]
                 if reads_backlog:
                     machines.evict_logs()
-                    reports.append(self.generator.run(machines, f"{row.options()} -E -w 0 -d {self.seconds}"))
+                    reports.append(self.generator.run(machines, f"{row.options()} -E -w {self.seconds / 10} -d {self.seconds}"))
                 machines.kill()
         return reports
 
