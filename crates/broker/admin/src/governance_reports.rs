@@ -110,7 +110,11 @@ pub(crate) fn findings(node: &Node) -> Vec<Finding> {
     let ownable =
         image.tenants().iter().filter(|it| node.authorization.is_some() && it.name != DEFAULT_TENANT);
     let ownerless = ownable.filter(|it| it.without_revoked_owners(image.acls()).owners.is_empty());
-    let ownerless = ownerless.map(|Tenant { name, .. }| {
+    // A mirror of some of a tenant's topics leaves its owners out on purpose, and says so itself.
+    let is_mirrored = |tenant: &Tenant| {
+        image.topics_of_tenant(tenant).iter().any(|topic| image.read_only_topic(&topic.name).is_some())
+    };
+    let ownerless = ownerless.filter(|it| !is_mirrored(it)).map(|Tenant { name, .. }| {
         let message = format!("Tenant {name} has no owners");
         checks::TENANT_WITHOUT_OWNERS.finding(format!("tenant {name}"), message).with("TENANT", name)
     });
