@@ -17,5 +17,5 @@ fn no_record_or_job_is_lost_when_a_broker_and_workers_are_killed() {
 #[test]
 #[ignore = "tier 2: needs python"]
 fn callers_have_the_permissions_of_their_kafka_clients() {
-    Tool::rest("permissions").arg("3").succeeds();
+    Tool::rest("permissions").arg("9").succeeds();
 }

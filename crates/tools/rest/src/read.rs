@@ -54,6 +54,8 @@ async fn read(call: Call<'_>) -> Result<Response, Failure> {
     let _slot = call.client.resources.reads.try_acquire().map_err(busy)?;
     let idle = call.client.extension::<IdleReaders>();
     let cluster = idle.0.lock().pop().unwrap_or_else(|| Arc::new(call.client.connect()));
+    // Only a metadata request checks Describe, and nothing else refreshes a reader's metadata.
+    cluster.forget_topic(call.parameter("topic"));
     let mut reading = Reading {
         call: &call,
         cluster,
