@@ -29,10 +29,9 @@ export const failedJobs = {
   draw: (data, { keep, reload }) => [
     data.failed === null
       ? notice('warning', 'These brokers keep no list of failed jobs. Read the group’s dead-letter topic instead.')
-      : [
+      : el('div', null,
         el('p', null, `Failed jobs that wait in their topics: ${count(data.failed)}. Looking at them uses up no delivery.`),
-        table(keep, 'failed', FAILED, data.ranges, { none: 'The group has no failed jobs.' }),
-      ],
+        table(keep, 'failed', FAILED, data.ranges, { none: 'The group has no failed jobs.' })),
     data.omitted_ranges > 0 && el('p', { class: 'quiet' }, `Older ranges of offsets that are not listed: ${count(data.omitted_ranges)}.`),
     redriveForm(data.id, keep, reload),
   ],
