@@ -38,7 +38,7 @@ export function problemList(keep, problems) {
   return [el('ol', { class: 'findings' }, [...rows].filter(([, row]) => row.level !== 'note' || !folded).map(draw),
     folded && el('li', { class: 'note' }, disclosure(opened, ' notes', false,
       [mark('idle', 'note'), el('strong', null, plural(notes.length, 'note')), el('span', { class: 'gist' }, 'Observations that may have a harmless cause')],
-      el('ol', { class: 'findings' }, notes.map(draw))))), advice(problems)];
+      el('ol', { class: 'findings' }, notes.map(draw))))), ...advice(problems)];
 }
 
 /**
@@ -46,7 +46,7 @@ export function problemList(keep, problems) {
  * @param {Problem[]} problems
  */
 export function findingList(problems) {
-  return [el('ol', { class: 'findings open' }, problems.map((it) => el('li', { class: it.level }, severity(it), details(it)))), advice(problems)];
+  return [el('ol', { class: 'findings open' }, problems.map((it) => el('li', { class: it.level }, severity(it), details(it)))), ...advice(problems)];
 }
 
 /** Shows the general advice of all findings, each once. @param {Problem[]} problems */

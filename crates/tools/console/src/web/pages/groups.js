@@ -79,7 +79,7 @@ export const group = {
     const status = warning(data) && !data.needs_attention ? groupStatus(data) : !PROBLEMS.includes(data.progress) && groupState(data.state);
     return [
       el('p', { class: 'summary' }, status && [status, ' · '], data.lag === 0 && !data.lost ? 'up to date' : [behind(data)], ' · ', `${data.kind} group, coordinated by broker ${data.coordinator}`),
-      data.problems.length > 0 && findingList(data.problems),
+      ...(data.problems.length > 0 ? findingList(data.problems) : []),
       data.lost > 0 && notice('warning', `Retention deleted ${plural(data.lost, 'record')} before the group read them. A fall in its lag may be that loss.`),
       lagCurves(keep, data.curve),
       since(data.since),

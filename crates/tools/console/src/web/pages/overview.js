@@ -19,7 +19,7 @@ export const overview = {
       el('section', { class: `state ${kind}` },
         el('span', { class: 'sign', 'aria-hidden': 'true' }, sign),
         el('p', { role: 'status' }, headline(data))),
-      data.problems.length > 0 && problemList(keep, data.problems),
+      ...(data.problems.length > 0 ? problemList(keep, data.problems) : []),
       data.lag.groups > 0 && consumerLag(data.lag, data.findings),
       gaps(data.missing),
       el('dl', { class: 'facts' },
