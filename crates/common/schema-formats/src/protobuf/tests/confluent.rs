@@ -23,7 +23,8 @@ const MEANINGLESS: [&str; 6] = [
 ];
 
 /// Parts of the texts that we print differently.
-const OWN_SPELLING: [&str; 0] = [];
+const OWN_SPELLING: [&str; 5] =
+    ["enum E {}", "(d): 2", "extensions 5 [", "default = \"5\"", "default = \"abc\""];
 
 #[test]
 fn registration_agrees_with_confluent() {

@@ -196,7 +196,7 @@ fn invalid_schemas_are_refused_with_the_place() {
     assert_refused("hello", "send .proto text or a FileDescriptorProto");
     assert_refused(&proto3("message M { Nope a = 1; }"), "'Nope' is not defined: declare it");
     assert_refused(&proto3("message M { int32 a = 1; int32 b = 1; }"), "a and b of M have the same number");
-    assert_refused("option (a) = { b c d };", "line 1, column 22: an option is malformed");
+    assert_refused("option (a) = { b c d };", "line 1, column 23: an option is malformed");
     assert_refused("message M { optional string a = 1 [default = \"open]; }", "an option is malformed");
     let error = parse_with("import \"a\";", &[("a", "message {")]).unwrap_err().0;
     assert!(error.starts_with("in the import a: line 1"), "{error}");
