@@ -55,7 +55,7 @@ DEAD_LETTER = (
     "topic create dlq.@ --set errors.deadletterqueue.group.enable=true",
     "config set group:@ errors.deadletterqueue.topic.name=dlq.@ errors.deadletterqueue.copy.record.enable=true",
     "consume @ --share-group @ --ack reject -n 3",
-    "+dlq.@-0 holds 0..3; +group @ is Empty",
+    "+dlq.@-0 holds 0..3; +group @ is Empty; +group @ has lag 0",
 )
 SCHEMA = ("schema register @-value int.avsc",)
 FROZEN = (*SCHEMA, "schema mode @-value --set READONLY")
@@ -118,7 +118,7 @@ SHARED = [
     refuses("share seek @ @ --to start", GROUP),
     asks("share delete @", QUEUE, "Delete group:@", "-group @ .*"),
     refuses("share delete @", (*TOPIC, steps.worker)),
-    does("share redrive @", DEAD_LETTER, "Read topic:@, Read group:@", "+group @ has lag 3"),
+    does("share redrive @", DEAD_LETTER, "Read topic:@, Read group:@", "-group @ has lag 0; +@-0 holds 0..3"),
     refuses("share redrive @", TOPIC),
     does("schema register @-value long.avsc", SCHEMA, "Write topic:@", "+subject @-value has version 2"),
     refuses("schema register @-value string.avsc", SCHEMA),
