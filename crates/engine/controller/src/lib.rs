@@ -8,6 +8,7 @@
 mod adoption;
 mod bootstrap;
 mod commands;
+mod config_operation;
 mod config_rules;
 mod configured_voters;
 mod controller;

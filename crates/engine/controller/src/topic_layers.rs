@@ -16,8 +16,7 @@
 
 use metadata::{ConfigImage, ConfigResource, MetadataImage};
 
-use crate::commands::alter_configs::ConfigOperation;
-use crate::commands::create_topics::NewTopic;
+use crate::config_operation::ConfigOperation;
 use crate::config_rules::ConfigRules;
 use crate::tenant_rules::TenantRules;
 
@@ -45,10 +44,9 @@ impl TopicLayers {
         }
     }
 
-    /// Returns the layers with which a topic is created. It keeps its tenant's defaults if those change later.
-    #[must_use]
-    pub fn of_new_topic(tenants: &TenantRules<'_>, topic: &NewTopic) -> Self {
-        let defaults = tenants.defaults(&topic.name);
+    /// Returns the layers of a new topic without settings. It keeps its tenant's defaults if those change later.
+    pub(crate) fn of_new_topic(tenants: &TenantRules<'_>, topic: &str) -> Self {
+        let defaults = tenants.defaults(topic);
         let mut layers = Self {
             stored: ConfigImage::default(),
             tenant_defaults: defaults.iter().copied().collect(),
@@ -56,11 +54,6 @@ impl TopicLayers {
         };
         for (key, value) in defaults {
             layers.inherit(key, Some(value));
-        }
-        for (key, value) in &topic.configs {
-            let is_derived = topic.derived.contains(key);
-            let operation = if is_derived { ConfigOperation::Inherit } else { ConfigOperation::Set };
-            layers.change(key, operation, value.as_deref());
         }
         layers
     }

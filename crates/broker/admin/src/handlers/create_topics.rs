@@ -14,7 +14,7 @@ use std::collections::{HashMap, HashSet};
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 
-use controller::{CreatedTopic, NewTopic, TenantRules, TopicLayers};
+use controller::{CreatedTopic, NewTopic, TenantRules};
 use model::{ApiError, BrokerId, ErrorCode, clamp};
 use network::connection::Reply;
 use node::context::RequestContext;
@@ -217,7 +217,7 @@ fn configs(
 ) -> Vec<CreatableTopicConfigs> {
     let node = &context.node;
     let (image, rules) = (node.image(), KeyRules::of(node));
-    let layers = TopicLayers::of_new_topic(&TenantRules::new(&image, &rules), &new_topic(topic));
+    let layers = new_topic(topic).layers(&TenantRules::new(&image, &rules));
     topic_description::describe(node, &layers, clamp::limit(replication_factor))
         .into_iter()
         .map(|config| CreatableTopicConfigs {

@@ -9,22 +9,10 @@ use metadata::{
 use model::{ApiError, BrokerId, ErrorCode};
 use protocol::records::metadata::config_record::ConfigRecord;
 
+pub use crate::config_operation::ConfigOperation;
 use crate::config_rules::ConfigRules;
 use crate::partition_change::{change_all, image_with};
 use crate::topic_layers::TopicLayers;
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum ConfigOperation {
-    Set,
-    /// Removes the value. A topic falls back to its [inherited layer](TopicLayers).
-    Delete,
-    Append,
-    Subtract,
-    /// Like `Set`, but stores the value in a topic's inherited layer. Without a value, it moves the current one there.
-    Inherit,
-    /// Like `Delete`, but also replaces a topic's inherited value with its tenant's default, or removes it.
-    Reset,
-}
 
 /// One change of one setting.
 #[derive(Clone, Debug, PartialEq, Eq)]

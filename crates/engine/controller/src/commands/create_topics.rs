@@ -12,6 +12,7 @@ use protocol::records::metadata::topic_record::TopicRecord;
 use tenancy::{PARTITIONS, Policy, REPLICAS};
 
 use super::alter_configs;
+use crate::config_operation::ConfigOperation;
 use crate::config_rules::ConfigRules;
 use crate::decision::Decision;
 use crate::partition_change::default_directory;
@@ -45,6 +46,18 @@ impl NewTopic {
             configs: Vec::new(),
             derived: BTreeSet::new(),
         }
+    }
+
+    /// Returns the settings with which the topic is created, including its tenant's defaults.
+    #[must_use]
+    pub fn layers(&self, tenants: &TenantRules<'_>) -> TopicLayers {
+        let mut layers = TopicLayers::of_new_topic(tenants, &self.name);
+        for (key, value) in &self.configs {
+            let is_derived = self.derived.contains(key);
+            let operation = if is_derived { ConfigOperation::Inherit } else { ConfigOperation::Set };
+            layers.change(key, operation, value.as_deref());
+        }
+        layers
     }
 
     /// Returns the topic with all of its settings in the inherited layer.
@@ -321,7 +334,7 @@ impl TopicBuilder<'_, '_> {
             };
             self.rules.validate(&resource, name, Some(value))?;
         }
-        let layers = TopicLayers::of_new_topic(self.tenants, topic);
+        let layers = topic.layers(self.tenants);
         let list: Vec<_> = layers.stored().iter().filter(|(name, _)| !TopicLayers::is_mark(name)).collect();
         if !list.is_empty() || self.rules.must_be_configured(&topic.name) {
             self.rules.validate_together(self.image, &resource, &list)?;
