@@ -267,7 +267,7 @@ impl Schema {
         let mut writer = JsonWriter::new(self.format(), bytes_max.min(limit));
         match (self.format(), dialect) {
             (Format::Avro, JsonDialect::Standard) => {
-                self.visit(message_path, payload, &mut avro::Standard(&mut writer))?
+                self.visit(message_path, payload, &mut avro::Standard(&mut writer))?;
             }
             _ => self.visit(message_path, payload, &mut writer)?,
         }
