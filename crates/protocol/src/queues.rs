@@ -4,8 +4,6 @@
 
 use model::{Millis, Offset, Uuid};
 
-use crate::tags::TagValue;
-
 /// The API key of [`QueuesRequest`], far above the keys that Kafka uses.
 pub const QUEUES_API_KEY: i16 = 20_008;
 
@@ -43,26 +41,4 @@ pub struct Receipt {
     /// Includes this delivery.
     pub delivery_count: i16,
     pub delivery: DeliveryId,
-}
-
-impl TagValue for DeliveryId {
-    fn put(&self, out: &mut Vec<u8>) {
-        ((self.load_id, self.holder), self.expires_at).put(out);
-    }
-
-    fn take(input: &mut &[u8]) -> Option<Self> {
-        let ((load_id, holder), expires_at) = TagValue::take(input)?;
-        Some(Self { load_id, holder, expires_at })
-    }
-}
-
-impl TagValue for Receipt {
-    fn put(&self, out: &mut Vec<u8>) {
-        ((self.topic_id, self.partition), ((self.offset, self.delivery_count), self.delivery)).put(out);
-    }
-
-    fn take(input: &mut &[u8]) -> Option<Self> {
-        let ((topic_id, partition), ((offset, delivery_count), delivery)) = TagValue::take(input)?;
-        Some(Self { topic_id, partition, offset, delivery_count, delivery })
-    }
 }

@@ -6,15 +6,15 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
-use coordinator::share::{ALL_OFFSETS, FailedJobs, FailureCause};
-use diagnosis::jobs::{self, FailedCounts, FailedJobsPage, FailedRange, RANGES_MAX};
+use coordinator::share::FailureCause;
+use diagnosis::jobs::{self, FailedJobsPage, FailedRange, RANGES_MAX};
 use groups::readable_offsets;
 use model::{ApiError, ErrorCode, Offset};
 
 use crate::Share;
+use crate::failure_reports::count;
 use crate::share_group_states::key;
 use crate::share_partitions::{FailedJobsChange, GroupPartition, Lease, PartitionKey, to_member_error};
-pub(crate) use survey::Survey;
 
 impl Share {
     /// # Errors
@@ -116,20 +116,4 @@ impl Share {
         let (partition, _) = self.partitions.led(partition)?;
         Ok(readable_offsets(&partition).ok_or(ErrorCode::NotLeaderOrFollower)?.start)
     }
-}
-
-/// Counts the failed jobs of a partition whose log starts at `log_start`.
-pub(crate) fn count(jobs: &FailedJobs, log_start: i64) -> FailedCounts {
-    let mut counts = FailedCounts {
-        deleted: jobs.failed.count(0..log_start) + jobs.redriven.count(0..log_start),
-        redriven: jobs.redriven.count(log_start..ALL_OFFSETS.end),
-        ..FailedCounts::default()
-    };
-    for (range, failure) in jobs.failed.within(log_start..ALL_OFFSETS.end) {
-        let count = range.end.abs_diff(range.start);
-        counts.waiting += count;
-        counts.expired += if failure.cause == FailureCause::Expired { count } else { 0 };
-        counts.is_approximate |= failure.cause == FailureCause::Mixed;
-    }
-    counts
 }

@@ -16,7 +16,7 @@ use tokio::time::Instant;
 use crate::positions::position;
 use crate::share_group_states::{CONCURRENCY_MAX, key};
 use crate::share_partitions::ShareSettings;
-use crate::{Share, failed_jobs};
+use crate::{Share, failure_reports};
 
 impl Share {
     /// Returns what this broker knows about each partition of `topics`, which must have no duplicates.
@@ -66,7 +66,7 @@ impl Share {
             };
             jobs.unfinished = Some(unfinished(&window, &log, young_from));
             let failed = self.states.read_failed_once(&key).await.ok().flatten();
-            jobs.failed = failed.map(|failed| failed_jobs::count(&failed, log.start.0));
+            jobs.failed = failed.map(|failed| failure_reports::count(&failed, log.start.0));
         }
         (is_counted || jobs.unfinished.is_some()).then_some(jobs)
     }

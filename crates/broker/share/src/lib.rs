@@ -13,6 +13,7 @@ mod broker_calls;
 mod collector;
 mod dead_letters;
 mod failed_jobs;
+mod failure_reports;
 mod handlers;
 mod health;
 mod jobs;
@@ -42,7 +43,7 @@ use tokio::time::Instant;
 
 use collector::ShareCollector;
 use dead_letters::DeadLetters;
-use failed_jobs::Survey;
+use failure_reports::Survey;
 use share_coordinator::ShareCoordinator;
 use share_group_states::Initializing;
 use share_partitions::SharePartitions;

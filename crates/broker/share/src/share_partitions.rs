@@ -29,7 +29,7 @@ use tokio::runtime::Handle;
 use tokio::time::Instant;
 
 use crate::dead_letters::DeadLetters;
-use crate::failed_jobs::Survey;
+use crate::failure_reports::Survey;
 use crate::share_states::ShareStates;
 pub(crate) use accounts::{Accounts, Problem, Statement};
 pub(crate) use group::{AcknowledgementCounters, ShareGroup};

@@ -34,8 +34,8 @@ pub use batches::{DeliveryState, StateBatch, combine};
 pub use config::{ShareConfig, ShareHost};
 pub use failed::{Edit, EditKind, Edits, FAILED_RANGES_MAX, FailedJobs, Failure, FailureCause, Redriven};
 pub use offset_ranges::{ALL_OFFSETS, OffsetRanges};
-pub use request::{Progress, SharePartitionKey, ShareRequest, ShareResponse, StateSummary, WriteState};
+pub use request::{SharePartitionKey, ShareRequest, ShareResponse, StateSummary, WriteState};
 pub use share_shard::ShareShard;
-pub use state::ShareState;
+pub use state::{Progress, ShareState};
 
 type ShareEffect = crate::shard::Effect<ShareResponse, ()>;

@@ -28,6 +28,7 @@
 //! only the unfinished records, so one that waits does not hold up the others. All deadlines are monotonic ([`Instant`]).
 
 mod acknowledge;
+mod acknowledge_type;
 mod acquire;
 mod ages;
 mod changes;
@@ -51,7 +52,8 @@ use tokio::time::Instant;
 
 use crate::share::{DeliveryState, StateBatch, combine};
 
-pub use acknowledge::{AcknowledgeBatch, AcknowledgeType};
+pub use acknowledge::AcknowledgeBatch;
+pub use acknowledge_type::AcknowledgeType;
 pub use acquire::{AcquireMode, AcquireOptions, AcquiredRecords, Fetched, FetchedBatch};
 use changes::Changes;
 pub use config::{RetryDelay, SharePartitionConfig};

@@ -8,6 +8,7 @@ use model::{BrokerId, Millis, Offset, Uuid};
 
 use crate::damaged_records::DamagedRanges;
 use crate::deleted_topics::DeletedTopics;
+use crate::queues::{DeliveryId, Receipt};
 use crate::stray_logs::StrayLogs;
 use crate::unclean_election::{ElectionPreviews, LogEnds};
 use crate::wire::Message as _;
@@ -82,6 +83,28 @@ impl TagValue for RetentionForecast {
     fn take(input: &mut &[u8]) -> Option<Self> {
         let ((log_start_offset, kept_bytes), (first_written, last_written)) = TagValue::take(input)?;
         Some(Self { log_start_offset, kept_bytes, first_written, last_written })
+    }
+}
+
+impl TagValue for DeliveryId {
+    fn put(&self, out: &mut Vec<u8>) {
+        ((self.load_id, self.holder), self.expires_at).put(out);
+    }
+
+    fn take(input: &mut &[u8]) -> Option<Self> {
+        let ((load_id, holder), expires_at) = TagValue::take(input)?;
+        Some(Self { load_id, holder, expires_at })
+    }
+}
+
+impl TagValue for Receipt {
+    fn put(&self, out: &mut Vec<u8>) {
+        ((self.topic_id, self.partition), ((self.offset, self.delivery_count), self.delivery)).put(out);
+    }
+
+    fn take(input: &mut &[u8]) -> Option<Self> {
+        let ((topic_id, partition), ((offset, delivery_count), delivery)) = TagValue::take(input)?;
+        Some(Self { topic_id, partition, offset, delivery_count, delivery })
     }
 }
 

@@ -44,7 +44,7 @@ use super::queue::Queue;
 use super::retry_delays::RetryDelays;
 use super::timer::TimerQueue;
 use crate::dead_letters::DeadLetters;
-use crate::failed_jobs::Survey;
+use crate::failure_reports::Survey;
 use crate::share_states::ShareStates;
 pub(crate) use failures::FailedJobsChange;
 pub(crate) use fetching::{AcquireRequest, Acquired, Records};

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use model::{ApiError, LeaderEpoch, Offset, Uuid};
 
-use super::{Edits, FailedJobs, ShareState, StateBatch};
+use super::{Edits, FailedJobs, Progress, ShareState, StateBatch};
 
 /// A partition that a share group reads.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
@@ -109,17 +109,6 @@ pub struct StateSummary {
     pub delivery_complete_count: i32,
     /// `None` unless it was asked for and the coordinator knows it.
     pub progress: Option<Progress>,
-}
-
-/// Ottla's additions to the summary.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Progress {
-    /// The oldest unfinished job, which may be a redriven one. Meaningless without a start offset.
-    pub first_unfinished: Offset,
-    /// The number of redriven jobs that are not finished.
-    pub redriven: u64,
-    /// See [`FailedJobs::load_id`].
-    pub load_id: u64,
 }
 
 #[cfg(test)]

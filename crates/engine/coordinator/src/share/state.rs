@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use model::{LeaderEpoch, Millis, Offset};
 
-use super::{ALL_OFFSETS, DeliveryState, Edits, FailedJobs, Progress, StateBatch, combine};
+use super::{ALL_OFFSETS, DeliveryState, Edits, FailedJobs, StateBatch, combine};
 
 #[derive(Clone, Debug, PartialEq)]
 pub struct ShareState {
@@ -22,6 +22,17 @@ pub struct ShareState {
     pub created_at: Millis,
     /// Time of the latest snapshot of any kind.
     pub written_at: Millis,
+}
+
+/// Ottla's additions to the summary.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Progress {
+    /// The oldest unfinished job, which may be a redriven one. Meaningless without a start offset.
+    pub first_unfinished: Offset,
+    /// The number of redriven jobs that are not finished.
+    pub redriven: u64,
+    /// See [`FailedJobs::load_id`].
+    pub load_id: u64,
 }
 
 /// The contents of a ShareUpdate record.

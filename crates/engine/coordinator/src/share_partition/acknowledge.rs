@@ -7,7 +7,7 @@ use tokio::time::Instant;
 
 use super::changes::Changes;
 use super::run::{Run, Settled, State};
-use super::{ArchiveCause, Effect, SharePartition};
+use super::{AcknowledgeType, ArchiveCause, Effect, SharePartition};
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AcknowledgeBatch {
@@ -16,29 +16,6 @@ pub struct AcknowledgeBatch {
     pub last_offset: Offset,
     /// Either one type for all records, or one per offset.
     pub types: Vec<AcknowledgeType>,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum AcknowledgeType {
-    /// There is no record at this offset.
-    Gap = 0,
-    Accept = 1,
-    /// The record should be redelivered.
-    Release = 2,
-    /// The record can never be processed.
-    Reject = 3,
-    /// The member needs more time.
-    Renew = 4,
-}
-
-impl AcknowledgeType {
-    /// Returns `None` for an unknown id.
-    #[must_use]
-    pub fn from_id(id: i8) -> Option<Self> {
-        [Self::Gap, Self::Accept, Self::Release, Self::Reject, Self::Renew]
-            .into_iter()
-            .find(|kind| *kind as i8 == id)
-    }
 }
 
 impl SharePartition {

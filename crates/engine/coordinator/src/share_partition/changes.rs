@@ -4,8 +4,8 @@ use std::ops::Range;
 
 use model::Offset;
 
+use super::effect::{ArchiveCause, Redeemed};
 use super::run::{Run, Settled};
-use super::{AcknowledgeType, ArchiveCause};
 use crate::share::{Edit, EditKind, FailureCause, StateBatch};
 
 #[derive(Debug, Default)]
@@ -16,9 +16,6 @@ pub(super) struct Changes {
     pub(super) edits: Vec<Edit>,
     pub(super) receipts: Vec<Redeemed>,
 }
-
-/// A receipt's holder and offset, and the type of its acknowledgement.
-pub(super) type Redeemed = (u64, Offset, AcknowledgeType);
 
 impl Changes {
     pub(super) fn is_empty(&self) -> bool {

@@ -2,7 +2,7 @@
 
 use model::Offset;
 
-use super::changes::Redeemed;
+use super::AcknowledgeType;
 use crate::share::{DeliveryState, Edit, StateBatch};
 
 /// An action. Effects must be executed in order.
@@ -34,6 +34,9 @@ pub struct StateWrite {
     pub(super) redriven: Vec<StateBatch>,
     pub(super) receipts: Vec<Redeemed>,
 }
+
+/// A receipt's holder and offset, and the type of its acknowledgement.
+pub(super) type Redeemed = (u64, Offset, AcknowledgeType);
 
 impl StateWrite {
     /// Returns whether the write has only the start offset and the count, so that any later write supersedes it.

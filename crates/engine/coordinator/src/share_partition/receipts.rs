@@ -7,7 +7,8 @@ use std::sync::Arc;
 use model::Offset;
 use tokio::time::Instant;
 
-use super::changes::{Changes, Redeemed};
+use super::changes::Changes;
+use super::effect::Redeemed;
 use super::run::{Lock, Run, State};
 use super::{AcknowledgeType, Effect, SharePartition};
 

@@ -24,7 +24,7 @@ pub(super) async fn run(world: &World, ledger: &Ledger, progress: &Progress) {
             client.recover("a redrive", &error).await;
         }
     }
-    std::future::pending().await
+    std::future::pending::<()>().await;
 }
 
 async fn redrive(cluster: &Cluster, ledger: &Ledger, progress: &Progress) -> Result<(), ClientError> {
