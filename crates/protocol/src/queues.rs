@@ -2,7 +2,7 @@
 //!
 //! The API's bodies are JSON documents, which `diagnosis::jobs` and the `share` crate define.
 
-use model::{Millis, Offset, Uuid};
+pub use crate::receipts::{DeliveryId, Receipt};
 
 /// The API key of [`QueuesRequest`], far above the keys that Kafka uses.
 pub const QUEUES_API_KEY: i16 = 20_008;
@@ -20,25 +20,3 @@ pub mod operation {
 }
 
 crate::json_api::json_api!(QueuesRequest, QueuesResponse, 20008);
-
-/// Identifies the jobs that one ShareFetch without a member has acquired in one partition.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct DeliveryId {
-    /// A random number that the leader chose when it loaded the group's state of the partition.
-    pub load_id: u64,
-    /// A random number that stands for the holder of the locks.
-    pub holder: u64,
-    /// The time at which the locks expire unless they are renewed.
-    pub expires_at: Millis,
-}
-
-/// Names one delivery of one job.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Receipt {
-    pub topic_id: Uuid,
-    pub partition: i32,
-    pub offset: Offset,
-    /// Includes this delivery.
-    pub delivery_count: i16,
-    pub delivery: DeliveryId,
-}

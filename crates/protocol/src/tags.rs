@@ -20,7 +20,7 @@ pub use value::{RetentionForecast, TagValue};
 
 use crate::damaged_records::DamagedRanges;
 use crate::deleted_topics::DeletedTopics;
-use crate::queues::{DeliveryId, Receipt};
+use crate::receipts::{DeliveryId, Receipt};
 use crate::stray_logs::StrayLogs;
 use crate::unclean_election::{ElectionPreviews, LogEnds};
 use crate::wire::UnknownTags;

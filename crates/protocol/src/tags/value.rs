@@ -8,7 +8,7 @@ use model::{BrokerId, Millis, Offset, Uuid};
 
 use crate::damaged_records::DamagedRanges;
 use crate::deleted_topics::DeletedTopics;
-use crate::queues::{DeliveryId, Receipt};
+use crate::receipts::{DeliveryId, Receipt};
 use crate::stray_logs::StrayLogs;
 use crate::unclean_election::{ElectionPreviews, LogEnds};
 use crate::wire::Message as _;
