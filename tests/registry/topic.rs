@@ -132,6 +132,8 @@ fn topic_of_another_registry_is_adopted_despite_bad_records() {
     });
     assert!(findings.contains("offset 3"), "{findings}");
     assert!(!findings.contains("KafkaSchemasTopicUnsafe"), "{findings}");
+    let listed = "Version 1 of subject legacy-value cannot be parsed";
+    wait::until("doctor lists the unparsable version", || doctor().contains(listed));
     broker.ottla(&["config", "set", "topic:_schemas", "ottla.registry.protect=false"]).succeeds();
     wait::until("doctor reports it", || doctor().contains("KafkaSchemasTopicUnsafe"));
 }
