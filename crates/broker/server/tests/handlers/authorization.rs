@@ -15,6 +15,7 @@ mod denials;
 mod fixture;
 mod history;
 mod on_behalf;
+mod queues;
 mod restrictions;
 mod schema_registry;
 mod secured;

@@ -17,7 +17,7 @@ use crate::client::{Client, eventually};
 type Setting = (&'static str, &'static str);
 
 /// Settings that avoid fixed ports and needless waiting. A test's own settings override them.
-const SETTINGS: [Setting; 12] = [
+const SETTINGS: [Setting; 13] = [
     ("node.id", "1"),
     ("listeners", "PLAINTEXT://127.0.0.1:0"),
     ("ottla.metrics.listener", ""),
