@@ -116,6 +116,12 @@ impl Fetch {
         drop(session);
         let mut response =
             FetchResponse { session_id: self.session.session_id, responses, ..Default::default() };
+        self.complete(&mut response, may_pipeline);
+        self.context.encode_and_charge(&response, slices, &|_| throttle_time)
+    }
+
+    /// Adds the offers to a follower, and the addresses of new leaders.
+    fn complete(&self, response: &mut FetchResponse, may_pipeline: bool) {
         if self.takes_reports {
             response.unknown_tags.mark(tags::DURABLE_ENDS);
             response.unknown_tags.mark(tags::END_WAIT);
@@ -125,11 +131,10 @@ impl Fetch {
             response.unknown_tags.set(tags::MAY_PIPELINE, &held_us);
         }
         if self.context.api_version >= 16 {
-            fill_endpoints(&self.context, &mut response);
+            fill_endpoints(&self.context, response);
         } else {
-            clear_leaders(&mut response);
+            clear_leaders(response);
         }
-        self.context.encode_and_charge(&response, slices, &|_| throttle_time)
     }
 
     /// Adds the response to the metrics and, for a follower, to the replication throttle.
