@@ -99,6 +99,7 @@ mod tests {
             let topic_id = Uuid::from_u128(id);
             let topic = TopicRecord { name: (*name).into(), topic_id, ..TopicRecord::default() };
             let partition = PartitionRecord {
+                partition_id: 0,
                 topic_id,
                 replicas: vec![1],
                 isr: vec![1],
