@@ -74,9 +74,9 @@ impl TopicCreator {
         let wanted = self.new_topic(&image, name);
         let fitted = wanted.clone().fitted_to_rules(&image);
         let mut limited = fitted.clone();
-        limited.configs.retain(|(key, _)| {
-            ![&**topic::RETENTION_MS, &**topic::RETENTION_BYTES].contains(&key.as_str())
-        });
+        limited
+            .configs
+            .retain(|(key, _)| ![&**topic::RETENTION_MS, &**topic::RETENTION_BYTES].contains(&key.as_str()));
         limited.derived.retain(|key| limited.configs.iter().any(|(name, _)| name == key));
         // A tenant's rules can limit the partitions, the replicas and the retention.
         let mut created = Ok(());
