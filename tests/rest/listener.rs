@@ -78,6 +78,8 @@ fn oversized_and_malformed_requests_are_refused() {
 #[ignore = "tier 2: slow"]
 fn slow_and_large_requests_stay_within_the_budget_beside_kafka_clients() {
     const BUDGET_BYTES: u64 = 64 << 20;
+    // Each connection has its task and hyper's buffers, which are outside the budget.
+    const CONNECTIONS_BYTES: u64 = (500 + 150) * (40 << 10);
     let (broker, api) = start(&[&format!("ottla.memory.budget.bytes={BUDGET_BYTES}")]);
     api.post("/records/t", JSON, "1").ok();
     let before = memory_bytes(&broker, "RssAnon");
@@ -101,7 +103,8 @@ fn slow_and_large_requests_stay_within_the_budget_beside_kafka_clients() {
         }
         (writers.into_iter().map(|writer| writer.join().unwrap()).collect::<Vec<_>>(), peak)
     });
-    assert!(peak < before + BUDGET_BYTES, "{before} to {peak}");
+    println!("anonymous memory grew from {before} to {peak} bytes");
+    assert!(peak < before + BUDGET_BYTES + CONNECTIONS_BYTES);
     // A connection that holds memory which others wait for is closed.
     assert!(
         statuses.iter().all(|status| [0, 200, 503].contains(status)) && statuses.contains(&200),

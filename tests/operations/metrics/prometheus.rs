@@ -129,8 +129,9 @@ fn prometheus_scrapes_evaluates_every_rule_and_fills_the_panels() {
     end(child);
 }
 
-/// Metrics that exist only with the feature that they measure.
-const OF_FEATURES: [&str; 7] = [
+/// Metrics that exist only with the feature that they measure, or after its first event.
+const OF_FEATURES: [&str; 8] = [
+    "ottla_client_refusals",
     "ottla_mirror_",
     "ottla_table_",
     "ottla_share_group_",
