@@ -75,17 +75,36 @@ impl Api {
         };
         *operation = route.operation;
         let client = self.pool.get(&caller)?;
-        let (memory, body) = if route.method == "POST" {
-            let bytes = route.memory_bytes(received.len() + query.len());
-            (
-                client.resources.reserve_holding(bytes, received.len()).await?,
-                Bytes::copy_from_slice(&received),
-            )
-        } else {
-            (Reservation::default(), Bytes::new())
-        };
+        let is_post = route.method == "POST";
+        let body = if is_post { Bytes::copy_from_slice(&received) } else { Bytes::new() };
+        // Before any wait: the received bytes count as a request to the broker, and the writes of earlier calls need that memory.
         drop(received);
+        let memory = if is_post {
+            let bytes = route.memory_bytes(body.len() + query.len());
+            client.resources.reserve_holding(bytes, body.len()).await?
+        } else {
+            Reservation::default()
+        };
         (route.handler)(Call { client, route, segments, query, content_type, accept, body, memory, deadline })
             .await
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_request_that_waits_for_memory_has_released_the_listeners() {
+    const MEMORY_BYTES: usize = 1 << 20;
+    let api = Api::new(Arc::new(crate::host::Unreachable(MEMORY_BYTES)));
+    let principal = security::Principal::anonymous();
+    let caller = crate::host::Caller { principal: &principal, address: [127, 0, 0, 1].into(), login: None };
+    let client = api.pool.get(&caller).unwrap();
+    let half = || client.resources.reserve(MEMORY_BYTES / 2);
+    let _all = (half().await.unwrap(), half().await.unwrap());
+    let received = Bytes::from(vec![b'1'; 100]);
+    let body = received.clone();
+    let request =
+        Request { caller, method: "POST", target: "/records/t", content_type: "", accept: None, body };
+    let mut response = Box::pin(api.respond(request));
+    assert!(tokio::time::timeout(Duration::from_secs(1), &mut response).await.is_err());
+    assert!(received.is_unique());
+    assert_eq!(response.await.status, 503);
 }
