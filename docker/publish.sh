@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Publishes the output of docker/release.sh: pushes the images and the chart, then creates the GitHub release. See docs/contributing.md.
+# Publishes the output of docker/release.sh: pushes the images and the chart, then creates the GitHub release. See docs/development/contributing.md.
 #
 #   docker/publish.sh DIR TAG REGISTRY OWNER/REPOSITORY
 #

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Builds every artifact of a release into an empty directory, and publishes nothing. See docs/contributing.md.
+# Builds every artifact of a release into an empty directory, and publishes nothing. See docs/development/contributing.md.
 #
 #   docker/release.sh DIR               packs the release check's binary, and compiles one for aarch64; run it on x86_64
 #   docker/release.sh DIR PROGRAM...    packs binaries that are already built, one per architecture

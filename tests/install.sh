@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Installs what the second tier of tests needs, by name and pinned version. See docs/testing.md.
+# Installs what the second tier of tests needs, by name and pinned version. See docs/development/testing.md.
 #
 #   install.sh             lists the missing system packages; installs clients, Apache Kafka and tools into OTTLA_CACHE
 #   install.sh --install   also installs the system packages with apt-get, as root or through sudo; CI=true does the same

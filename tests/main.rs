@@ -1,4 +1,4 @@
-//! Whole-program tests, linked into one executable. See `docs/testing.md`.
+//! Whole-program tests, linked into one executable. See `docs/development/testing.md`.
 //!
 //! The target belongs to the package `ottla` (`crates/cli/Cargo.toml`), so Cargo builds the binary before it runs them.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Repeats `cargo test` to find flaky tests. See docs/testing.md.
+# Repeats `cargo test` to find flaky tests. See docs/development/testing.md.
 #
 #   tests/repeat.sh [--jobs N] [--busy] RUNS [CARGO_TEST_ARGUMENT...]
 #

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs the first two tiers of tests: `cargo test`, and everything else that CI checks. See docs/testing.md.
+# Runs the first two tiers of tests: `cargo test`, and everything else that CI checks. See docs/development/testing.md.
 #
 #   tests/run.sh [--install] [--skip STEP]... [STEP...]
 #

@@ -1,4 +1,4 @@
-//! Iceberg tables, as PyIceberg and DuckDB read them. `docs/testing.md` lists the runs on demand.
+//! Iceberg tables, as PyIceberg and DuckDB read them. `docs/development/testing.md` lists the runs on demand.
 
 use tests::tool::Tool;
 

@@ -1,4 +1,4 @@
-# Hosted CI: the first tier of tests. See docs/testing.md.
+# Hosted CI: the first tier of tests. See docs/development/testing.md.
 name: CI
 
 on:

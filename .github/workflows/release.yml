@@ -1,4 +1,4 @@
-# Builds, tests and packs a release. For a version tag it also publishes it; a manual run does not. See docs/contributing.md.
+# Builds, tests and packs a release. For a version tag it also publishes it; a manual run does not. See docs/development/contributing.md.
 name: Release
 
 on:

@@ -16,7 +16,7 @@ from . import seccomp
 from .disk import Disk, change_boot_id
 from .volatile_disk import DriveOptions, VolatileDisk
 
-# The flush journal's format is in docs/formats.md.
+# The flush journal's format is in docs/development/formats.md.
 FRAME_MAGIC, FRAME_ALIGNMENT, FRAME_HEADER_BYTES, FRAMES_IN_FLIGHT_MAX = b"OTJ1", 4096, 24, 8
 
 

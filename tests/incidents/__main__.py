@@ -1,4 +1,4 @@
-"""Stages common incidents beside healthy applications, and checks what `ottla doctor` says. See docs/testing.md."""
+"""Stages common incidents beside healthy applications, and checks what `ottla doctor` says. See docs/development/testing.md."""
 
 import sys
 import traceback

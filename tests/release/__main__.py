@@ -1,4 +1,4 @@
-"""The steps of the release check. See docs/testing.md."""
+"""The steps of the release check. See docs/development/testing.md."""
 
 import os
 import sys

@@ -1,4 +1,4 @@
-"""Runs every client through the routine operations of the manual, and judges the applications. See docs/testing.md."""
+"""Runs every client through the routine operations of the manual, and judges the applications. See docs/development/testing.md."""
 
 import argparse
 from contextlib import closing

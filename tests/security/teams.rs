@@ -1,4 +1,4 @@
-//! Groups, roles, tenants and single sign-on. `docs/testing.md` lists the runs on demand.
+//! Groups, roles, tenants and single sign-on. `docs/development/testing.md` lists the runs on demand.
 
 use tests::tool::Tool;
 

@@ -1,4 +1,4 @@
-"""Runs generated applications with real clients, and scores what `ottla doctor` says about them. See docs/testing.md."""
+"""Runs generated applications with real clients, and scores what `ottla doctor` says about them. See docs/development/testing.md."""
 
 import argparse
 import json

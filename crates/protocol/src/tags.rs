@@ -1,4 +1,4 @@
-//! Ottla's tagged fields in Kafka's messages and records, each with its number and type. `docs/formats.md` describes what they do.
+//! Ottla's tagged fields in Kafka's messages and records, each with its number and type. `docs/development/formats.md` describes what they do.
 //!
 //! ```text
 //! request.unknown_tags.set(tags::THROTTLE, &1000);

@@ -1,4 +1,4 @@
-//! Regression tests for transaction bugs that Apache Kafka had. `docs/reliability.md` lists each bug with its
+//! Regression tests for transaction bugs that Apache Kafka had. `docs/development/reliability.md` lists each bug with its
 //! tests, here and elsewhere.
 
 use bytes::Bytes;
@@ -198,7 +198,7 @@ fn kafka_15653_compressed_batches_pass_verification_intact() {
 #[test]
 fn the_page_of_known_bugs_names_tests_that_exist() {
     let root = tests::dir().parent().unwrap();
-    let page = std::fs::read_to_string(root.join("docs/reliability.md")).unwrap();
+    let page = std::fs::read_to_string(root.join("docs/development/reliability.md")).unwrap();
     let section = page.split("## Bugs that Apache Kafka had").nth(1).expect("the section");
     let rows = section.lines().filter(|line| line.starts_with("| KAFKA-") || line.starts_with("| KIP-"));
     let mut count = 0;

@@ -20,7 +20,7 @@
 //! | Balancing ends | Each move of step 3 lowers the sum of the brokers' squared loads (`replicas::rule`), so every prefix of a plan does (`replicas::sequence`). No exchange of step 5 raises that sum. |
 //! | Balancing does not oscillate | It starts only for a move that is worthwhile by a margin, and continues without the margin. |
 //!
-//! `docs/decisions/0013-one-planner.md` has the alternatives and the limits.
+//! `docs/development/decisions/0013-one-planner.md` has the alternatives and the limits.
 
 mod cluster;
 mod counts;

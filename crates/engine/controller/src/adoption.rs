@@ -6,7 +6,7 @@
 //! ```
 //!
 //! Nothing is written unless the whole log can be adopted. `paths` describes the order of the steps, and
-//! `docs/decisions/0008-adopting-kafka.md` explains why this is safe with several controllers.
+//! `docs/development/decisions/0008-adopting-kafka.md` explains why this is safe with several controllers.
 
 mod kafka_log;
 mod name_list;

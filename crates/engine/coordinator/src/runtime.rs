@@ -10,7 +10,7 @@
 //! A request runs on the caller's thread: the slot is locked, the shard decides, its records are appended
 //! under the lock (which orders them), and the lock is released. A caller that has to wait gets a future. The
 //! lock is short, synchronous and never held across an `await`; see
-//! `docs/decisions/0003-coordinator-shards.md`.
+//! `docs/development/decisions/0003-coordinator-shards.md`.
 
 mod answer;
 mod load;

@@ -1,5 +1,5 @@
 //! The `.indexes` object of a remote segment: its batch positions, its aborted transactions, and the log's
-//! state at its end. The format is described in docs/formats.md.
+//! state at its end. The format is described in docs/development/formats.md.
 
 use bytes::Bytes;
 use model::{LeaderEpoch, Offset, ProducerId, Uuid};

@@ -30,7 +30,7 @@ use crate::{convergence, history};
 const TOPIC: &str = "probes";
 pub(crate) const UNAWAITED_TOPIC: &str = "unawaited";
 const PARTITIONS: usize = 3;
-/// The 15 s of `docs/reliability.md`, and the time that a probe takes.
+/// The 15 s of `docs/development/reliability.md`, and the time that a probe takes.
 const OUTAGE_MAX: Duration = Duration::from_secs(17);
 const FAULT_TIME: Duration = Duration::from_secs(21);
 /// Below the session timeout, for faults that need not wait for it.

@@ -11,7 +11,7 @@
 //! `bursts` a fourth, for busy disks and voluntary handovers, and `drills` a fifth, for the alerts.
 //!
 //! Each seed runs in a process of its own (`runner`). A violation is a panic, which ends the process with its `history`.
-//! `docs/testing.md` has the commands.
+//! `docs/development/testing.md` has the commands.
 #![cfg(test)]
 #![cfg(all(target_os = "linux", target_env = "gnu"))]
 #![expect(clippy::async_yields_async, reason = "a workload returns its final check")]

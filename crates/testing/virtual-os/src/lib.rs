@@ -8,7 +8,7 @@
 //! ```
 //!
 //! Linking this crate replaces those functions of the C library. Outside [`run`] they behave as usual. Inside, one thread runs
-//! at a time, and time jumps ahead whenever all threads wait. Files are not simulated; see `docs/decisions/0015-simulation.md`.
+//! at a time, and time jumps ahead whenever all threads wait. Files are not simulated; see `docs/development/decisions/0015-simulation.md`.
 #![cfg(all(target_os = "linux", target_env = "gnu"))]
 
 mod baton;

@@ -17,7 +17,7 @@
 //! waits, so idle ones cost nothing. Only the records that it then sends are verified, charged and counted (`respond.rs`).
 //!
 //! Followers fetch like consumers, but up to the log end offset. A private tagged field carries the end of
-//! their fsynced log (docs/formats.md), which they update while the fetch waits (`report.rs`). Their fetch offset is an acknowledgement, and is recorded before the
+//! their fsynced log (docs/development/formats.md), which they update while the fetch waits (`report.rs`). Their fetch offset is an acknowledgement, and is recorded before the
 //! partition is read. Any fetch, even an empty one, shows that the follower can reach this broker. A distant follower keeps several fetches
 //! outstanding (`pipelined.rs`).
 //!

@@ -4,7 +4,7 @@
 //! - Version 2 (KIP-841): topic ids; INELIGIBLE_REPLICA for brokers that are fenced or shutting down.
 //! - Version 3 (KIP-903): broker epochs, which keep a broker that has since restarted out of the ISR.
 //!
-//! With a private tagged field, a leader that its followers cannot reach offers to hand over (docs/formats.md).
+//! With a private tagged field, a leader that its followers cannot reach offers to hand over (docs/development/formats.md).
 //! With another, a leader with damaged records names its successor.
 
 use std::ops::RangeInclusive;

@@ -1,7 +1,7 @@
 //! Presents a peer's certificate to webpki, which rejects version 1, `CA:TRUE` and host names in the common name.
 //!
 //! webpki validates a converted copy, and the issuer's signature is verified over the original bytes
-//! (`docs/decisions/0012-certificates-that-java-accepts.md`). This is sound because the copy is derived from the
+//! (`docs/development/decisions/0012-certificates-that-java-accepts.md`). This is sound because the copy is derived from the
 //! signed bytes alone, and is never a CA, so it cannot appear elsewhere in a path.
 
 use rustls::pki_types::{

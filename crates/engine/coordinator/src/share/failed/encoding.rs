@@ -1,4 +1,4 @@
-//! The encoding of failed jobs and their edits in tagged fields, as `docs/formats.md` describes it.
+//! The encoding of failed jobs and their edits in tagged fields, as `docs/development/formats.md` describes it.
 //!
 //! Every number is a zigzag varint. A range is its distance from the end of the previous one, and its length.
 
