@@ -164,8 +164,6 @@ impl Request for BalancingRequest {
     type Response = BalancingResponse;
 }
 
-crate::handshake::deprecated_handshake!(BALANCING_SUPPORT);
-
 /// Limits the rate at which the request's new replicas are copied: a positive number or [`DEFAULT_THROTTLE`]. The limit is part
 /// of each reassignment and ends with it. A controller that does not serve [`BalancingRequest`] ignores it.
 pub fn set_throttle(request: &mut AlterPartitionReassignmentsRequest, bytes_per_second: i64) {

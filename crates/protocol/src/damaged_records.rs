@@ -7,12 +7,6 @@ use protocol_derive::Wire;
 
 use crate::wire::{Str, UnknownTags};
 
-#[deprecated(since = "0.2.0", note = "use `tags::COPY`")]
-pub const COPY_TAG: u32 = 20_002;
-#[deprecated(since = "0.2.0", note = "use `tags::DAMAGED_RANGES`")]
-pub const LIST_TAG: u32 = 20_001;
-#[deprecated(since = "0.2.0", note = "use `tags::SKIP_DAMAGED`")]
-pub const SKIP_TAG: u32 = 20_000;
 /// Maximum length of [`DamagedRanges::ranges`].
 pub const RANGES_MAX: usize = 1000;
 

@@ -8,11 +8,6 @@ use protocol_derive::Wire;
 
 use crate::wire::{Str, UnknownTags};
 
-#[deprecated(since = "0.2.0", note = "use `tags::DELETED_TOPICS`")]
-pub const LIST_TAG: u32 = 20_000;
-#[deprecated(since = "0.2.0", note = "use `tags::UNDELETE`")]
-pub const DELETED_ID_TAG: u32 = 20_001;
-
 #[derive(Wire, Clone, Debug, PartialEq)]
 #[kafka(versions = "0", flexible = "0+")]
 pub struct DeletedTopics {

@@ -112,5 +112,3 @@ impl FirstTimestamp {
         body.as_chunks().0.iter().copied().map(decode).collect()
     }
 }
-
-crate::handshake::deprecated_handshake!(DIAGNOSTICS_SUPPORT);

@@ -6,21 +6,12 @@
 
 use std::fmt;
 
-use crate::handshake::repeat;
 use crate::messages::api_versions::{ApiVersionsRequest, ApiVersionsResponse};
-use crate::tags::{self, Tag};
+use crate::tags;
 
 /// A feature level. Each includes the lower ones. Apache Kafka has level 0.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct FeatureLevel(pub i16);
-
-/// The fields with which release 0.1 announces its levels.
-const ANNOUNCED_BY_TAG: [(Tag<()>, FeatureLevel); 4] = [
-    (tags::DIAGNOSTICS_SUPPORT, FeatureLevel::DIAGNOSTICS),
-    (tags::BALANCING_SUPPORT, FeatureLevel::BALANCING),
-    (tags::MIRRORING_SUPPORT, FeatureLevel::MIRRORING),
-    (tags::TABLES_SUPPORT, FeatureLevel::TABLES),
-];
 
 impl FeatureLevel {
     pub const SCHEMA_REGISTRY: Self = Self(1);
@@ -55,24 +46,19 @@ impl FeatureLevel {
     pub fn ask(request: &mut ApiVersionsRequest) {
         request.unknown_tags.mark(tags::FEATURE_LEVEL);
         request.unknown_tags.mark(tags::REGISTRY_SUPPORT);
-        ANNOUNCED_BY_TAG.iter().for_each(|(tag, _)| request.unknown_tags.mark(*tag));
     }
 
-    /// Adds this release's level to a response, in each form that the request asks for.
+    /// Adds this release's level to a response, if the request asks for it.
     pub fn announce(request: &ApiVersionsRequest, response: &mut ApiVersionsResponse) {
         if request.unknown_tags.has(tags::FEATURE_LEVEL) {
             response.unknown_tags.set(tags::FEATURE_LEVEL, &Self::NEWEST.0);
         }
-        ANNOUNCED_BY_TAG.iter().for_each(|(tag, _)| repeat(*tag, request, response));
     }
 
     /// Reads the response to a request that went through [`Self::ask`].
     #[must_use]
     pub fn of(response: &ApiVersionsResponse) -> Self {
-        let fields = &response.unknown_tags;
-        let by_tag = || ANNOUNCED_BY_TAG.iter().rfind(|(tag, _)| fields.has(*tag)).map(|(_, level)| *level);
-        let registry = || fields.has(tags::REGISTRY_SUPPORT).then_some(Self::SCHEMA_REGISTRY);
-        fields.read(tags::FEATURE_LEVEL).map(Self).or_else(by_tag).or_else(registry).unwrap_or_default()
+        response.unknown_tags.read(tags::FEATURE_LEVEL).map_or_default(Self)
     }
 }
 
@@ -95,10 +81,8 @@ impl fmt::Display for FeatureLevel {
 }
 
 #[cfg(test)]
-#[expect(deprecated, reason = "stands in for release 0.1")]
 mod tests {
     use super::*;
-    use crate::{balancing, diagnostics, tables};
 
     #[test]
     fn the_level_is_announced_only_to_a_client_that_asks() {
@@ -109,19 +93,5 @@ mod tests {
         FeatureLevel::ask(&mut request);
         FeatureLevel::announce(&request, &mut response);
         assert_eq!(FeatureLevel::of(&response), FeatureLevel::NEWEST);
-    }
-
-    #[test]
-    fn release_0_1_is_understood_as_a_server_and_as_a_client() {
-        let (mut request, mut response) = (ApiVersionsRequest::default(), ApiVersionsResponse::default());
-        FeatureLevel::ask(&mut request);
-        diagnostics::announce_support(&request, &mut response);
-        balancing::announce_support(&request, &mut response);
-        assert_eq!(FeatureLevel::of(&response), FeatureLevel::BALANCING);
-
-        let (mut request, mut response) = (ApiVersionsRequest::default(), ApiVersionsResponse::default());
-        tables::ask_for_support(&mut request);
-        FeatureLevel::announce(&request, &mut response);
-        assert!(tables::is_supported(&response) && response.unknown_tags.len() == 1);
     }
 }

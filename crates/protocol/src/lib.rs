@@ -14,7 +14,6 @@ pub mod diagnostics;
 pub mod every;
 mod feature_level;
 pub mod governance;
-mod handshake;
 pub mod header;
 mod json_api;
 pub mod legacy;

@@ -22,4 +22,3 @@ pub mod operation {
 }
 
 crate::json_api::json_api!(MirroringRequest, MirroringResponse, 20004);
-crate::handshake::deprecated_handshake!(MIRRORING_SUPPORT);

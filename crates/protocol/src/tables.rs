@@ -16,4 +16,3 @@ pub mod operation {
 }
 
 crate::json_api::json_api!(TablesRequest, TablesResponse, 20005);
-crate::handshake::deprecated_handshake!(TABLES_SUPPORT);

@@ -136,11 +136,6 @@ tags! {
         REDEEM_TICKET = 20_001: Bytes;
         /// Whether a broker serves its schema registry to clients, or only to other brokers.
         REGISTRY_SUPPORT = 20_002: bool;
-        /// Release 0.1 announces each private API with a field of its own, instead of [`FEATURE_LEVEL`].
-        DIAGNOSTICS_SUPPORT = 20_003: ();
-        BALANCING_SUPPORT = 20_004: ();
-        MIRRORING_SUPPORT = 20_005: ();
-        TABLES_SUPPORT = 20_006: ();
         /// Also in Metadata. A node that is cut off from the active controller repeats it in the response.
         CUT_OFF = 20_010: ();
         /// The node's [`FeatureLevel`](crate::FeatureLevel).

@@ -7,10 +7,6 @@ use protocol_derive::Wire;
 
 use crate::wire::{Str, UnknownTags};
 
-#[deprecated(since = "0.2.0", note = "use `tags::LOG_ENDS`")]
-pub const LOG_ENDS_TAG: u32 = 20_020;
-#[deprecated(since = "0.2.0", note = "use `tags::ELECTION_PREVIEWS`")]
-pub const PREVIEW_TAG: u32 = 20_000;
 /// Maximum length of [`LogEnds::logs`] and of [`ElectionPreviews::partitions`].
 pub const PARTITIONS_MAX: usize = 1000;
 

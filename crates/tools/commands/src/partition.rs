@@ -65,7 +65,7 @@ pub(crate) struct ListArgs {
     #[arg(value_name = "TOPIC")]
     topics: Vec<String>,
     /// Only partitions that are offline or under-replicated
-    #[arg(long, alias = "ailing")]
+    #[arg(long)]
     unhealthy: bool,
     #[command(flatten)]
     common: Common,
