@@ -13,7 +13,6 @@ mod registry;
 mod release;
 mod rest;
 mod tables;
-mod toolchain;
 
 /// Consumer groups, share groups and transactions.
 mod coordinators {
