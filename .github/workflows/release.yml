@@ -27,17 +27,17 @@ jobs:
     runs-on: ${{ matrix.runner }}
     timeout-minutes: 240
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           # The upgrade test builds the previous release.
           fetch-depth: 0
       - name: Compare the tag with the version
         if: github.ref_type == 'tag'
         run: grep -Fx "version = \"${GITHUB_REF_NAME#v}\"" Cargo.toml
-      - uses: actions/setup-python@v5
+      - uses: actions/setup-python@v7
         with:
           python-version-file: .python-version
-      - uses: azure/setup-helm@v4
+      - uses: azure/setup-helm@v5
         with:
           # The same version as in tests/install.sh.
           version: v4.2.0
@@ -67,7 +67,7 @@ jobs:
           rm SHA256SUMS
           # The chart and the JUnit extension come from the other job.
           [ ${{ matrix.architecture }} = amd64 ] || find . -type f ! -name '*arm64*' ! -name '*aarch64*' -delete
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: part-${{ matrix.architecture }}
           path: ${{ runner.temp }}/artifacts
@@ -79,7 +79,7 @@ jobs:
     continue-on-error: true
     timeout-minutes: 120
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal
       - run: cargo build --locked --profile dist --bin ottla
       - name: Pack a tarball, if a record passes through its binary
@@ -94,7 +94,7 @@ jobs:
           docker/third-party-notices.py > "$RUNNER_TEMP/$name/THIRD-PARTY-NOTICES"
           tar -C target/dist -czf "$RUNNER_TEMP/artifacts/$name-symbols.tar.gz" ottla
           tar -C "$RUNNER_TEMP" -czf "$RUNNER_TEMP/artifacts/$name.tar.gz" "$name"
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: part-macos
           path: ${{ runner.temp }}/artifacts
@@ -106,14 +106,14 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 15
     steps:
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with:
           pattern: part-*
           merge-multiple: true
           path: artifacts
       - run: sha256sum -- * | tee ../SHA256SUMS && mv ../SHA256SUMS .
         working-directory: artifacts
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: release
           path: artifacts
@@ -128,11 +128,11 @@ jobs:
       contents: write
       packages: write
     steps:
-      - uses: actions/checkout@v4
-      - uses: azure/setup-helm@v4
+      - uses: actions/checkout@v7
+      - uses: azure/setup-helm@v5
         with:
           version: v4.2.0
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with:
           name: release
           path: target/artifacts
