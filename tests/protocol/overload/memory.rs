@@ -60,7 +60,12 @@ fn partial_requests_stay_within_the_limit_and_are_evicted_for_complete_ones() {
     until("a stalled sender is closed", || metric(&broker, EVICTED) > 0);
     assert!(metric(&broker, PEAK) <= 33 * MIB);
     drop(stalled);
-    until("all memory is released", || metric(&broker, "ottla_memory_used_bytes") == 0);
+    until("all memory is released", || {
+        let samples = Samples::parse(&get(broker.metrics_address().unwrap(), "/metrics").body);
+        let used = |labels| samples.sum("ottla_memory_used_bytes", labels);
+        // The doctor's history keeps the creation of the topic.
+        used(&[]) == used(&[("kind", "diagnosis")])
+    });
 }
 
 #[test]
