@@ -69,7 +69,7 @@ expect "the console refuses, and names its opt-in" "ALLOW_REMOTE=true 403" \
 docker restart single > /dev/null
 until_so "it is back with its records" sh -c "[ \"\$(kcat -b localhost:$single -C -q -e -t hello -o beginning | wc -l)\" = 5 ]"
 for tool in kafka-topics{,.sh} /opt/{,bitnami/}kafka/bin/kafka-topics.sh {,/usr}/bin/kafka-topics; do
-  expect "$tool works without a shell" hello "$(docker exec single "$tool" --bootstrap-server "localhost:$single" --list --exclude-internal)"
+  expect "$tool works without a shell" "hello webhooks" "$(docker exec single "$tool" --bootstrap-server "localhost:$single" --list --exclude-internal | paste -sd " ")"
 done
 docker cp single:/usr/share/doc/ottla "$work/notices"
 tests/packaging/notices.sh "$work/notices"

@@ -189,7 +189,7 @@ SHARED = [
     refuses("token expire TOKEN", ("token create --owner User:@", steps.find_token)),
     does(CREATE_MIRROR, (*IN_SOURCE, steps.watch_mirror), ALTER, "+@-0 holds 0..3; -@ is writable; +@ is mirroring"),
     refuses(CREATE_MIRROR, (*IN_SOURCE, *TOPIC)),
-    does("mirror set @ topics=@,@-new", (*MIRROR, "source topic create @-new"), ALTER, "+topic @-new"),
+    does("mirror set @ topics=@,@-new", (*MIRROR, "source topic create @-new"), ALTER, "+topic @-new; +@-new is mirroring"),
     refuses("mirror set @ colour=red", MIRROR),
     does("mirror pause @", MIRROR, ALTER, "+@ is paused", steps.is_not_copied),
     refuses("mirror pause @"),

@@ -106,6 +106,10 @@ class Witness:
         resources = [ConfigResource(kind, name) for kind, names in listed.items() for name in names if prefix in name]
         for kind, described in self.admin.describe_configs(resources).items():
             yield from (f"{kind} {name} has {key}={each['value']}" for name, values in described.items() for key, each in values.items())
+        # A topic inherits what `ottla table enable` sets, so that is not among its own settings.
+        for name, values in self.admin.describe_configs(resources, config_filter="all").get("topic", {}).items():
+            inherited = {key: each["value"] for key, each in values.items() if each["config_source"] == "DYNAMIC_DEFAULT_BROKER_CONFIG"}
+            yield from (f"topic {name} has {key}={value}" for key, value in inherited.items() if key.startswith("ottla.table."))
 
     def groups(self, prefix: str) -> Iterator[str]:
         for group in (each for each in self.admin.list_groups() if prefix in each["group_id"]):
