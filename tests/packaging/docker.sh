@@ -266,7 +266,7 @@ named_topics() {
 expect "the metrics name no topic to strangers" 'ottla_scrape_names_withheld 1' "$(named_topics)"
 expect "the metrics know the token" 'topic="secret" ottla_scrape_names_withheld 0' "$(named_topics --oauth2-bearer metrics-secret)"
 browser=(--cacert "$work/ca.pem" --cookie "$work/cookies" --cookie-jar "$work/cookies")
-expect "the console needs a login" '{"error":"log in first"}' "$(console https "$OTTLA_CONSOLE_PORT_1" topics "${browser[@]}")"
+expect "the console needs a login" '{"error":"log in first","may_be_applied":false}' "$(console https "$OTTLA_CONSOLE_PORT_1" topics "${browser[@]}")"
 expect "the console knows the users" '{}' "$(console https "$OTTLA_CONSOLE_PORT_1" login "${browser[@]}" -d '{"user":"admin","password":"admin-secret"}')"
 until_so "the console shows the cluster" console_is_whole https "$OTTLA_CONSOLE_PORT_1" secret "${browser[@]}"
 sed -i s/admin-secret/wrong/ "$KCAT_CONFIG"
