@@ -191,4 +191,16 @@ fn with_any_dashboards_the_rules_find_their_series_and_only_a_dead_node_alerts()
         assert_eq!((alerting, missing), (vec!["KafkaNotScraped".to_owned()], Vec::new()), "{dashboards}");
     };
     std::thread::scope(|scope| drop(DASHBOARDS.map(|dashboards| scope.spawn(move || check(dashboards)))));
+
+    // Last, because it makes the rule for refused clients true.
+    let oversized = "x".repeat(2_000_000);
+    let producer = kcat(&broker, &["-P", "-t", "t", "-p", "0", "-X", "message.max.bytes=3000000"]);
+    let output = producer.stdin(oversized).fails();
+    assert!(output.stderr.contains("Message size too large"), "{output}");
+    until("the refusal has its series", || {
+        let scrape = get_by("HTTP/1.0", broker.metrics_address().unwrap(), "/metrics").body;
+        scrape
+            .lines()
+            .any(|line| line.starts_with("ottla_client_refusals{") && line.contains("batch_too_large"))
+    });
 }

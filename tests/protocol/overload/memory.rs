@@ -64,7 +64,8 @@ fn partial_requests_stay_within_the_limit_and_are_evicted_for_complete_ones() {
         let samples = Samples::parse(&get(broker.metrics_address().unwrap(), "/metrics").body);
         let used = |labels| samples.sum("ottla_memory_used_bytes", labels);
         // The doctor's history keeps the creation of the topic.
-        used(&[]) == used(&[("kind", "diagnosis")])
+        let history = used(&[("kind", "diagnosis")]);
+        used(&[]) == history && history < 1024.0
     });
 }
 
