@@ -50,6 +50,13 @@ def messages() -> dict[str, Any]:
     return {name: type(ApiMessage)(name, (ApiMessage,), {}, load_json="common.message") for name in names}
 
 
+def is_set(key: str, source: str) -> bool:
+    """Returns whether a setting is the resource's own, or one that a topic has inherited from `ottla table enable`."""
+    if source == "DYNAMIC_DEFAULT_BROKER_CONFIG":
+        return key.startswith("ottla.table.")
+    return source not in ("STATIC_BROKER_CONFIG", "DEFAULT_CONFIG")
+
+
 class Witness:
     def __init__(self, settings: dict[str, str], registry: str) -> None:
         self.admin = connect(settings)
@@ -104,12 +111,9 @@ class Witness:
     def settings_of(self, prefix: str) -> Iterator[str]:
         listed = self.admin.list_config_resources(["topic", "group", "client_metrics"])
         resources = [ConfigResource(kind, name) for kind, names in listed.items() for name in names if prefix in name]
-        for kind, described in self.admin.describe_configs(resources).items():
-            yield from (f"{kind} {name} has {key}={each['value']}" for name, values in described.items() for key, each in values.items())
-        # A topic inherits what `ottla table enable` sets, so that is not among its own settings.
-        for name, values in self.admin.describe_configs(resources, config_filter="all").get("topic", {}).items():
-            inherited = {key: each["value"] for key, each in values.items() if each["config_source"] == "DYNAMIC_DEFAULT_BROKER_CONFIG"}
-            yield from (f"topic {name} has {key}={value}" for key, value in inherited.items() if key.startswith("ottla.table."))
+        for kind, described in self.admin.describe_configs(resources, config_filter="all").items():
+            for name, values in described.items():
+                yield from (f"{kind} {name} has {key}={each['value']}" for key, each in values.items() if is_set(key, each["config_source"]))
 
     def groups(self, prefix: str) -> Iterator[str]:
         for group in (each for each in self.admin.list_groups() if prefix in each["group_id"]):
