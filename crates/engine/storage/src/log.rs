@@ -158,7 +158,7 @@ impl Log {
         self.is_checkpointed
     }
 
-    /// Makes appends, rolls and truncations fail from here on. After a clean shutdown, recovery trusts every byte of the files.
+    /// Makes appends, rolls, truncations and deletions fail from here on, and ends retention. After a clean shutdown, recovery trusts every byte of the files.
     pub(crate) fn refuse_changes(&mut self) {
         self.is_closed = true;
     }

@@ -128,6 +128,9 @@ impl Log {
         high_watermark: Offset,
         now: Millis,
     ) -> Result<Expired, StorageError> {
+        if self.is_closed {
+            return Ok(Expired::default());
+        }
         let mut expired = self.enforce_local_retention(high_watermark, now)?;
         if let Some(held_from) = held_from.filter(|_| self.config.cleanup_policy.delete) {
             expired.add(self.delete_expired(held_from, high_watermark, now)?);

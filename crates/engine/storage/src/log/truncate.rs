@@ -199,6 +199,7 @@ impl Log {
     /// `OffsetOutOfRange` if `offset` is past the log's end. After `Io`, the log start offset has been
     /// advanced anyway.
     pub fn delete_records_before(&mut self, offset: Offset) -> Result<Offset, StorageError> {
+        self.check_open()?;
         if offset > self.log_end_offset {
             return Err(StorageError::OffsetOutOfRange {
                 partition: self.partition.clone(),

@@ -115,6 +115,20 @@ fn nothing_is_written_after_a_clean_shutdown() {
     assert!(matches!(late, Err(LogManagerError::Closing)));
 }
 
+/// The leader epochs would be trimmed after their digest was stored, and the next start would take that for damage.
+#[test]
+fn the_log_start_stays_after_a_clean_shutdown() {
+    let logs = open(&SimFs::new(), &["/a"]);
+    let log = create(&logs, &partition("orders", 0), 7);
+    append(&log).unwrap();
+    logs.close(3);
+    let mut log = log.lock().unwrap();
+    let end = log.log_end_offset();
+    assert!(matches!(log.delete_records_before(end), Err(StorageError::Closed { .. })));
+    assert_eq!(log.enforce_retention(end, Millis(i64::MAX / 2)).unwrap().segments(), 0);
+    assert_eq!(log.log_start_offset(), model::Offset(0));
+}
+
 #[test]
 fn a_journal_on_another_disk_is_replayed_and_cannot_go_missing_silently() {
     let open_with = |fs: &SimFs, journal_dir: Option<&str>| {
