@@ -2,7 +2,7 @@
 //!
 //! Messages are paired by name and fields by number. Each pair of messages is compared once, so the work is linear in the two schemas.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, HashSet, VecDeque};
 
 use prost_reflect::prost_types::field_descriptor_proto::{Label, Type};
 
@@ -108,7 +108,7 @@ impl Check<'_> {
                 self.warn("FIELD_RENUMBERED", &path, description, "keep the field's number");
             }
             if let Some(written) = written {
-                self.field(&path, field, written, reader.oneof_name(field) == writer.oneof_name(written));
+                self.field(&path, field, written);
             }
         }
         for written in writer
@@ -121,18 +121,14 @@ impl Check<'_> {
         }
     }
 
-    /// Compares two fields with the same number. Confluent does so only if both are in the same oneof or in none.
-    fn field(&mut self, path: &str, field: &Field, written: &Field, is_same_oneof: bool) {
+    /// Compares two fields with the same number, whichever oneofs they are in.
+    fn field(&mut self, path: &str, field: &Field, written: &Field) {
         let number = field.number;
         if let Some(kind) = self.type_change(path, field, written) {
             let (reader_type, writer_type) = (self.reader.type_name(field), self.writer.type_name(written));
             let description =
                 format!("field {number} is {reader_type} in the reader and {writer_type} in the writer");
-            if is_same_oneof {
-                self.error(kind, path, description, NEW_NUMBER);
-            } else {
-                self.warn(kind, path, description, NEW_NUMBER);
-            }
+            self.error(kind, path, description, NEW_NUMBER);
             return;
         }
         if field.name != written.name {
@@ -153,7 +149,7 @@ impl Check<'_> {
             self.error("FIELD_NUMERIC_LABEL_CHANGED", path, labels, NEW_NUMBER);
         } else if written.is_repeated() {
             self.warn("FIELD_LABEL_CHANGED", path, format!("{labels}, so values are lost"), NEW_NUMBER);
-        } else if field.is_required() && is_same_oneof {
+        } else if field.is_required() && written.oneof.is_none() {
             let description = format!("{labels}, so a record without it cannot be read");
             self.warn("FIELD_LABEL_CHANGED", path, description, "make the field optional");
         }
@@ -222,10 +218,8 @@ impl Check<'_> {
     fn oneofs(&mut self, reader: &Message, writer: &Message) {
         // For each oneof of the reader: its fields that the writer has outside any oneof, and the writer's oneofs of the others.
         let mut oneofs = BTreeMap::<&str, (Vec<&str>, BTreeSet<&str>)>::new();
-        let mut oneof_of = HashMap::new();
         for field in reader.own_fields() {
             let Some(name) = reader.oneof_name(field) else { continue };
-            oneof_of.insert(field.number, name);
             let (moved, sources) = oneofs.entry(name).or_default();
             match own_field(writer, field.number).map(|written| writer.oneof_name(written)) {
                 Some(Some(source)) => sources.extend([source]),
@@ -233,13 +227,18 @@ impl Check<'_> {
                 None => {}
             }
         }
+        // A oneof may be removed as a whole. It survives by its name, or by any of its members.
+        let kept_members = writer.own_fields().filter(|written| own_field(reader, written.number).is_some());
+        let mut surviving: HashSet<&str> =
+            kept_members.filter_map(|written| writer.oneof_name(written)).collect();
+        surviving.extend(oneofs.keys().copied());
         for written in writer.own_fields() {
             if let Some(name) = writer.oneof_name(written)
-                && oneofs.contains_key(name)
-                && oneof_of.get(&written.number) != Some(&name)
+                && surviving.contains(name)
+                && own_field(reader, written.number).is_none()
             {
                 let description = format!(
-                    "field {} is in the writer's oneof {name}, but not in the reader's",
+                    "field {} is in the writer's oneof {name}, but the reader does not have it",
                     written.number
                 );
                 let remedy = "keep the field in the oneof, and mark it deprecated";
@@ -263,7 +262,7 @@ impl Check<'_> {
             } else if sources.len() > 1 {
                 let description =
                     "the reader's oneof merges several of the writer's, and keeps only one of their values";
-                self.warn("ONEOFS_MERGED", &path, description.to_owned(), remedy);
+                self.error("FIELD_MOVED_TO_EXISTING_ONEOF", &path, description.to_owned(), remedy);
             }
         }
     }

@@ -42,6 +42,26 @@ fn every_difference_is_reported_with_its_path() {
 }
 
 #[test]
+fn a_change_of_oneofs_is_judged_by_what_happens_to_their_members() {
+    let both = "oneof o { bool a = 1; bool b = 2; }";
+    let apart = "oneof o { bool a = 1; } oneof p { bool b = 2; }";
+    let cases = [
+        ("int32 a = 1;", "oneof o { string a = 1; }", Some("M.a FIELD_SCALAR_KIND_CHANGED")),
+        (both, "oneof p { bool a = 1; string b = 2; }", Some("M.b FIELD_SCALAR_KIND_CHANGED")),
+        (both, "oneof p { bool a = 1; }", Some("M.b ONEOF_FIELD_REMOVED")),
+        (both, "bool a = 1;", Some("M.b ONEOF_FIELD_REMOVED")),
+        (apart, both, Some("M.o FIELD_MOVED_TO_EXISTING_ONEOF")),
+        (both, apart, None),
+        (both, "oneof o { bool a = 1; } bool b = 2;", None),
+        (both, "oneof p { bool a = 1; bool b = 2; }", None),
+        (both, "", None),
+    ];
+    for (writer, reader, error) in cases {
+        assert_eq!(compare(writer, reader).0, error.as_slice(), "{writer} -> {reader}");
+    }
+}
+
+#[test]
 fn harmful_changes_pass_with_a_warning() {
     let cases = [
         ("reserved 1 to 5;", "int32 a = 3;", "M.a RESERVED_NUMBER_REUSED"),
@@ -50,12 +70,6 @@ fn harmful_changes_pass_with_a_warning() {
         ("int64 a = 1;", "int32 a = 1;", "M.a FIELD_TYPE_NARROWED"),
         ("bytes a = 1;", "string a = 1;", "M.a FIELD_TYPE_NARROWED"),
         ("repeated int32 a = 1;", "int32 a = 1;", "M.a FIELD_LABEL_CHANGED"),
-        ("int32 a = 1;", "oneof o { string a = 1; }", "M.a FIELD_SCALAR_KIND_CHANGED"),
-        (
-            "oneof o { bool a = 1; } oneof p { bool b = 2; }",
-            "oneof o { bool a = 1; bool b = 2; }",
-            "M.o ONEOFS_MERGED",
-        ),
         (
             "E e = 1; enum E { Z = 0; A = 1; }",
             "E e = 1; enum E { Z = 0; A = 2; }",
