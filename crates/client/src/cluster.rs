@@ -14,6 +14,7 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
+use backoff::Backoff;
 use model::{BrokerId, ErrorCode, Uuid};
 use parking_lot::Mutex;
 use protocol::messages::api_versions::ApiVersionsResponse;
@@ -32,6 +33,7 @@ use node::Node;
 /// Initial backoff between retries after a transient error.
 const PAUSE: Duration = Duration::from_millis(50);
 const PAUSE_MAX: Duration = Duration::from_secs(1);
+const BACKOFF: Backoff = Backoff::new(PAUSE, PAUSE_MAX);
 const METADATA_MAX_AGE: Duration = Duration::from_secs(5);
 /// Topics that one Metadata request names. A broker limits the memory of a decoded request, to 512 KiB at the least.
 const TOPICS_PER_REQUEST: usize = 2_000;
@@ -358,7 +360,7 @@ impl Cluster {
                 return Ok(());
             }
         }
-        let mut pause = PAUSE;
+        let mut backoff = BACKOFF;
         let mut wait = self.begin_wait();
         loop {
             let id = match target {
@@ -388,12 +390,12 @@ impl Cluster {
                 Err(ClientError::Unreachable { .. }) => !matches!(target, Target::Broker(_)),
                 Err(_) => false,
             };
+            let pause = backoff.next_pause();
             if !has_moved || matches!(target, Target::Broker(_)) || Instant::now() + pause > deadline {
                 return answered;
             }
             self.forget(target);
             tokio::time::sleep(pause).await;
-            pause = (pause * 2).min(PAUSE_MAX);
         }
     }
 

@@ -3,7 +3,7 @@
   <modelVersion>4.0.0</modelVersion>
   <groupId>ottla</groupId>
   <artifactId>ottla-junit</artifactId>
-  <version>0.5.0</version>
+  <version>0.6.0</version>
   <description>A JUnit extension that gives tests a real Kafka-compatible broker</description>
   <licenses>
     <license><name>Apache-2.0</name></license>

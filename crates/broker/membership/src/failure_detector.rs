@@ -17,6 +17,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use backoff::Backoff;
 use config::keys;
 use futures_util::future::join_all;
 use metadata::{BrokerImage, Endpoint};
@@ -38,9 +39,8 @@ const DISTRUST_INTERVAL: Duration = Duration::from_secs(1);
 /// Number of brokers that are probed concurrently.
 const CONCURRENT_PROBES_MAX: usize = 64;
 
-/// Delay before a dedicated controller tries again to reach brokers that it has never reached. Doubles up to the maximum.
-const REACH_INTERVAL: Duration = Duration::from_secs(1);
-const REACH_INTERVAL_MAX: Duration = Duration::from_secs(60);
+/// Pauses before a dedicated controller tries again to reach brokers that it has never reached.
+const REACH_BACKOFF: Backoff = Backoff::new(Duration::from_secs(1), Duration::from_secs(60));
 
 /// One registration of a broker.
 type Registration = (BrokerId, BrokerEpoch);
@@ -86,7 +86,7 @@ impl FailureDetector {
         if !self.node.config.get_bool(keys::OTTLA_QUICK_FENCING_ENABLE) {
             return std::future::pending().await;
         }
-        let mut interval = REACH_INTERVAL;
+        let mut backoff = REACH_BACKOFF;
         loop {
             let image = self.node.controller.image();
             let unreached: Vec<_> = {
@@ -98,8 +98,8 @@ impl FailureDetector {
                 join_all(brokers.iter().map(|broker| self.reach(broker))).await;
             }
             tokio::select! {
-                () = self.brokers_changed.notified() => interval = REACH_INTERVAL,
-                () = sleep(interval) => interval = (interval * 2).min(REACH_INTERVAL_MAX),
+                () = self.brokers_changed.notified() => backoff = REACH_BACKOFF,
+                () = sleep(backoff.next_pause()) => {}
             }
         }
     }

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 use std::time::Duration;
 
+use backoff::Backoff;
 use config::keys;
 use model::{ApiError, BrokerEpoch, BrokerId, ErrorCode, LeaderEpoch, Uuid};
 use node::{Node, clock};
@@ -20,9 +21,8 @@ use replication::{IsrProposal, IsrResponse, Partition};
 const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(5);
 /// AlterPartition version.
 const VERSION: i16 = 3;
-/// Pause after a request in which a proposal failed. It doubles with each further one.
-const BACKOFF_MIN: Duration = Duration::from_millis(100);
-const BACKOFF_MAX: Duration = Duration::from_secs(1);
+/// Pauses after requests in which a proposal failed.
+const BACKOFF: Backoff = Backoff::new(Duration::from_millis(100), Duration::from_secs(1));
 /// Interval of the check for followers that are fenced or cannot reach this broker.
 const CONTACT_CHECK_INTERVAL: Duration = Duration::from_millis(500);
 
@@ -66,7 +66,7 @@ impl IsrUpdater {
     async fn propose(&self) {
         let changes = &self.node.replicas.host().isr_changes;
         let batch_max = self.node.config.get_size(keys::OTTLA_CONTROLLER_BATCH_PARTITIONS);
-        let mut backoff = BACKOFF_MIN;
+        let mut backoff = BACKOFF;
         loop {
             let partitions = changes.next(batch_max).await;
             let with_proposals = partitions.into_iter().filter_map(|partition| {
@@ -86,12 +86,11 @@ impl IsrUpdater {
                 }
             };
             if to_repeat.is_empty() && !is_any_refused {
-                backoff = BACKOFF_MIN;
+                backoff = BACKOFF;
                 continue;
             }
             // A follower's next fetch renews a refused proposal, so a refusal needs a pause too.
-            tokio::time::sleep(backoff).await;
-            backoff = (backoff * 2).min(BACKOFF_MAX);
+            tokio::time::sleep(backoff.next_pause()).await;
             changes.submit_again(&to_repeat);
         }
     }

@@ -10,6 +10,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use backoff::Backoff;
 use config::keys;
 use controller::{BrokerHeartbeat, BrokerRegistration, HeartbeatReply};
 use metadata::{MetadataDelta, MetadataImage};
@@ -182,7 +183,9 @@ impl Lifecycle {
     pub(crate) async fn send_heartbeats(&self) {
         let interval_ms = self.node.config.get_int(keys::BROKER_HEARTBEAT_INTERVAL_MS).unsigned_abs();
         let interval = Duration::from_millis(interval_ms.into());
-        let (mut retry, mut has_handed_over) = (RETRY_INTERVAL, false);
+        let policy = Backoff::new(RETRY_INTERVAL, interval);
+        let mut backoff = policy;
+        let mut has_handed_over = false;
         loop {
             if let Some(own) = self.node.registration.as_ref().filter(|_| !self.node.is_registered())
                 && self.node.shutdown.run_until_cancelled(Box::pin(self.rejoin(own))).await.is_none()
@@ -196,7 +199,7 @@ impl Lifecycle {
                     return;
                 }
                 Ok(answer) => {
-                    retry = RETRY_INTERVAL;
+                    backoff = policy;
                     self.answers.send_modify(|answers| *answers += 1);
                     self.drainer.drain_soon(&answer.to_drain);
                     if is_stopping
@@ -210,9 +213,7 @@ impl Lifecycle {
                 }
                 Err(error) => {
                     tracing::warn!(%error, "failed to send a heartbeat to the controller");
-                    let wait = retry.min(interval);
-                    retry = retry.saturating_mul(2);
-                    wait
+                    backoff.next_pause()
                 }
             };
             tokio::select! {

@@ -19,6 +19,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use backoff::Backoff;
 use client::admin::{mirrors, on_all_brokers};
 use client::{ClientError, Topics};
 use futures_util::{StreamExt as _, stream};
@@ -39,7 +40,7 @@ use recovery_point::{Covered, Ends, Outcome, RecoveryPoint};
 const ROUND_INTERVAL_MIN: Duration = Duration::from_millis(200);
 const RETRY_DELAY: Duration = Duration::from_secs(1);
 const POLL_INTERVAL_MIN: Duration = Duration::from_millis(20);
-const POLL_INTERVAL_MAX: Duration = Duration::from_secs(1);
+const POLLS: Backoff = Backoff::new(POLL_INTERVAL_MIN, Duration::from_secs(1));
 /// Most transactions end sooner than the source could be asked about them.
 const TRANSACTION_GRACE: Duration = Duration::from_millis(300);
 /// A round that has waited this long although nothing is left to copy starts again, or says which transaction it waits for.
@@ -221,7 +222,8 @@ async fn await_copy(
     definition: &Arc<Definition>,
     point: &mut RecoveryPoint,
 ) -> Result<Covered, String> {
-    let (since, mut pause) = (Instant::now(), POLL_INTERVAL_MIN);
+    let since = Instant::now();
+    let mut polls = POLLS;
     loop {
         let (statuses, current) = (status::gather(running).await, running.definition());
         if current.mirror.is_paused || !Arc::ptr_eq(&current.source, &definition.source) {
@@ -235,7 +237,7 @@ async fn await_copy(
                 let undecided = without_commit(&definition.source, producers).await;
                 if !undecided.is_empty() {
                     point.pass_over(undecided, read_ends(&definition.source, point).await?);
-                    pause = POLL_INTERVAL_MIN;
+                    polls = POLLS;
                 } else if since.elapsed() > STALL_TIME_MAX {
                     let problem = format!(
                         "no group offsets are copied until {first} ends, because the source does not say that it is undecided; allow the \
@@ -246,8 +248,7 @@ async fn await_copy(
             }
             _ => {}
         }
-        sleep(pause).await;
-        pause = (pause * 2).min(POLL_INTERVAL_MAX);
+        sleep(polls.next_pause()).await;
     }
 }
 

@@ -5,6 +5,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use backoff::Backoff;
 use metadata::{MirrorPhase, MirrorStep, StopPoint};
 use model::{BatchBuilder, Offset};
 use network::file_work;
@@ -20,13 +21,13 @@ use crate::reclaim;
 use crate::running::{Led, Running};
 use crate::update::{Change, Done, StepReport};
 
-/// Pause while a step waits for replication. It doubles up to the maximum.
-const POLL_INTERVAL_MIN: Duration = Duration::from_millis(10);
-const POLL_INTERVAL_MAX: Duration = Duration::from_millis(500);
+/// Pauses while a step waits for replication.
+const POLLS: Backoff = Backoff::new(Duration::from_millis(10), Duration::from_millis(500));
 pub(crate) const REPORTS_MAX: usize = 2_000;
 
 pub(crate) async fn run(running: Arc<Running>) {
-    let (mut changes, mut pause) = (running.host.metadata_changed.subscribe(), POLL_INTERVAL_MIN);
+    let mut changes = running.host.metadata_changed.subscribe();
+    let mut polls = POLLS;
     loop {
         changes.mark_unchanged();
         let image = running.node().image();
@@ -40,7 +41,7 @@ pub(crate) async fn run(running: Arc<Running>) {
         if pending.is_empty() {
             // Another leader may have completed the step that failed here.
             running.report("steps", Ok(Vec::new()));
-            pause = POLL_INTERVAL_MIN;
+            polls = POLLS;
             changes.changed().await.ok();
             continue;
         }
@@ -51,8 +52,9 @@ pub(crate) async fn run(running: Arc<Running>) {
         for reports in reports.await.chunks(REPORTS_MAX) {
             running.report("steps", send(&running, reports).await);
         }
-        let has_changed = timeout(pause, changes.changed()).await.is_ok();
-        pause = if has_changed { POLL_INTERVAL_MIN } else { (pause * 2).min(POLL_INTERVAL_MAX) };
+        if timeout(polls.next_pause(), changes.changed()).await.is_ok() {
+            polls = POLLS;
+        }
     }
 }
 

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use backoff::Backoff;
 use bytes::Bytes;
 use controller::NewTopic;
 use metadata::{MetadataImage, TopicImage};
@@ -22,9 +23,7 @@ use crate::{clock, shards};
 const APPEND_TIMEOUT: Duration = Duration::from_secs(10);
 /// Time for which attempts are retried. The last attempt may end later.
 const DELIVERY_TIMEOUT: Duration = Duration::from_secs(30);
-/// Initial backoff between attempts; it doubles.
-const BACKOFF_MIN: Duration = Duration::from_millis(50);
-const BACKOFF_MAX: Duration = Duration::from_secs(2);
+const BACKOFF: Backoff = Backoff::new(Duration::from_millis(50), Duration::from_secs(2));
 /// The first Produce version with topic ids.
 const PRODUCE_VERSION: i16 = 13;
 
@@ -62,17 +61,17 @@ impl TopicWriter {
         batch: &Bytes,
     ) -> Result<(), ApiError> {
         let deadline = Instant::now() + DELIVERY_TIMEOUT;
-        let mut backoff = BACKOFF_MIN;
+        let mut backoff = BACKOFF;
         loop {
             let error = match self.attempt(&topic_of, &index_of, batch).await {
                 Err(error) if is_transient(error.code) => error,
                 done => return done,
             };
-            if Instant::now() + backoff >= deadline {
+            let pause = backoff.next_pause();
+            if Instant::now() + pause >= deadline {
                 return Err(error);
             }
-            tokio::time::sleep(backoff).await;
-            backoff = (backoff * 2).min(BACKOFF_MAX);
+            tokio::time::sleep(pause).await;
         }
     }
 

@@ -9,6 +9,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+use backoff::Backoff;
 use bytes::Bytes;
 use findings::Finding;
 use futures_util::future::BoxFuture;
@@ -42,9 +43,7 @@ const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(5);
 const LEADERLESS_TIMEOUT: Duration = Duration::from_secs(1);
 /// Time in which attempts at a change are started.
 const CHANGE_TIMEOUT: Duration = Duration::from_secs(15);
-/// First pause between attempts; it doubles.
-const BACKOFF_MIN: Duration = Duration::from_millis(10);
-const BACKOFF_MAX: Duration = Duration::from_millis(500);
+const BACKOFF: Backoff = Backoff::new(Duration::from_millis(10), Duration::from_millis(500));
 /// Ticks between checks for state that compaction of foreign records could lose.
 const REPAIR_TICKS: u32 = 5;
 /// Ticks between the steps of a search for versions that cannot be parsed.
@@ -227,7 +226,7 @@ impl Registry {
     ) -> Result<Written, Error> {
         // A repeated deletion would report that there is nothing to delete, or would delete the next `latest`.
         let is_repeatable = request.method != "DELETE";
-        let (mut backoff, mut uncertain) = (BACKOFF_MIN, None);
+        let (mut backoff, mut uncertain) = (BACKOFF, None);
         loop {
             let error = match self.attempt(job, request, decided, deadline).await {
                 Ok(written) => return Ok(written),
@@ -235,12 +234,12 @@ impl Registry {
                 Err(Failure::Uncertain(error)) if is_repeatable => uncertain.insert(error).clone(),
                 Err(failure) => return Err(uncertain.unwrap_or_else(|| failure.into_error())),
             };
-            if Instant::now() + backoff >= deadline || self.node.shutdown.is_cancelled() {
+            let pause = backoff.next_pause();
+            if Instant::now() + pause >= deadline || self.node.shutdown.is_cancelled() {
                 // A later attempt's error would claim that nothing was written.
                 return Err(uncertain.unwrap_or(error));
             }
-            sleep(backoff).await;
-            backoff = (backoff * 2).min(BACKOFF_MAX);
+            sleep(pause).await;
         }
     }
 

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use backoff::Backoff;
 use coordinator::group::{GroupRequest, GroupResponse, ShareStatesRequest, ShareStatesResponse};
 use futures_util::{StreamExt as _, stream};
 use groups::replies;
@@ -20,9 +21,7 @@ use crate::share_group_states::CONCURRENCY_MAX;
 const REPORT_INTERVAL: Duration = Duration::from_secs(10);
 /// How long a request waits for its group to be set up.
 const SETUP_TIMEOUT: Duration = Duration::from_secs(5);
-/// Backoff between attempts; it doubles.
-const BACKOFF_MIN: Duration = Duration::from_millis(5);
-const BACKOFF_MAX: Duration = Duration::from_millis(500);
+const BACKOFF: Backoff = Backoff::new(Duration::from_millis(5), Duration::from_millis(500));
 
 impl Share {
     /// Returns once the group exists and has states for all partitions of `topics`.
@@ -31,14 +30,13 @@ impl Share {
     /// GROUP_ID_NOT_FOUND if it is not a share group, and COORDINATOR_NOT_AVAILABLE if the caller should retry.
     pub(crate) async fn set_up_group(&self, group_id: &str, topics: Vec<String>) -> Result<(), ApiError> {
         let attempts = async {
-            let mut backoff = BACKOFF_MIN;
+            let mut backoff = BACKOFF;
             loop {
                 match self.report_attendance(group_id, topics.clone()).await {
                     Ok(true) => return Ok(()),
                     Err(error) if error.code == ErrorCode::GroupIdNotFound => return Err(error),
-                    _ => sleep(backoff).await,
+                    _ => sleep(backoff.next_pause()).await,
                 }
-                backoff = (backoff * 2).min(BACKOFF_MAX);
             }
         };
         timeout(SETUP_TIMEOUT, attempts)

@@ -7,6 +7,7 @@ mod remote;
 use std::sync::Arc;
 use std::time::Duration;
 
+use backoff::Backoff;
 use config::Config;
 use coordinator::share::{FailedJobs, SharePartitionKey, ShareState, StateSummary, WriteState};
 use model::{ApiError, BrokerId, ErrorCode, LeaderEpoch, Offset};
@@ -28,9 +29,7 @@ use remote::{Remote, RemoteApi};
 
 /// Time for which attempts are retried. The last attempt may end later.
 const RETRY_TIMEOUT: Duration = Duration::from_secs(15);
-/// Initial backoff between attempts; it doubles.
-const BACKOFF_MIN: Duration = Duration::from_millis(20);
-const BACKOFF_MAX: Duration = Duration::from_secs(1);
+const BACKOFF: Backoff = Backoff::new(Duration::from_millis(20), Duration::from_secs(1));
 /// Time allowed for another broker's response, in addition to its replication timeout.
 const RESPONSE_MARGIN: Duration = Duration::from_secs(5);
 
@@ -154,18 +153,18 @@ impl ShareStates {
     /// which is harmless.
     async fn ask<Q: RemoteApi>(&self, key: &SharePartitionKey, requested: Q::Partition) -> Answer {
         let deadline = Instant::now() + RETRY_TIMEOUT;
-        let mut backoff = BACKOFF_MIN;
+        let mut backoff = BACKOFF;
         loop {
             let error = match self.attempt::<Q>(key, requested.clone()).await {
                 Err(error) if self.is_transient(key, error.code) => error,
                 done => return done,
             };
-            if Instant::now() + backoff >= deadline {
+            let pause = backoff.next_pause();
+            if Instant::now() + pause >= deadline {
                 tracing::warn!(share_partition = %key, %error, "no share coordinator responds");
                 return Err(error);
             }
-            tokio::time::sleep(backoff).await;
-            backoff = (backoff * 2).min(BACKOFF_MAX);
+            tokio::time::sleep(pause).await;
         }
     }
 

@@ -83,9 +83,8 @@ impl Catalog {
         let mut namespaces: BTreeSet<String> =
             tables.iter().map(|(namespace, _)| namespace.clone()).collect();
         namespaces.insert(self.host.node.config.get_str(keys::OTTLA_TABLE_NAMESPACE));
-        let has_parent = query
-            .split('&')
-            .any(|pair| pair.strip_prefix("parent=").is_some_and(|parent| !parent.is_empty()));
+        let has_parent = url::form_urlencoded::parse(query.as_bytes())
+            .any(|(name, value)| name == "parent" && !value.is_empty());
         match path {
             [] => ok(
                 &json!({ "namespaces": namespaces.iter().filter(|_| !has_parent).map(|name| [name]).collect::<Vec<_>>() }),

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use backoff::Backoff;
 use config::keys;
 use config::table::{TableSettings, check_name};
 use metadata::{TableState, TopicImage};
@@ -25,8 +26,9 @@ use crate::{erasure, source};
 const PAUSE_MIN: Duration = Duration::from_millis(20);
 /// How often a table that does not run checks whether it should.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
-const BACKOFF_MIN: Duration = Duration::from_millis(250);
-const BACKOFF_MAX: Duration = Duration::from_secs(30);
+const RECHECK_DELAY: Duration = Duration::from_millis(250);
+const PAUSE_MAX: Duration = Duration::from_secs(30);
+const BACKOFF: Backoff = Backoff::new(Duration::from_millis(500), PAUSE_MAX);
 /// Rounds that fail within this time after a success are only logged at debug level.
 const WARN_AFTER: Duration = Duration::from_secs(30);
 const ERROR_CHARS_MAX: usize = 1_000;
@@ -41,7 +43,7 @@ pub(crate) async fn run(runner: Arc<Runner>) {
         purged_at: None,
     };
     let (mut cache, mut backoff, mut failing_since, mut is_doubtful) =
-        (Cache::default(), BACKOFF_MIN, None, false);
+        (Cache::default(), BACKOFF, None, false);
     let mut shortage = runner.host.resources.indexes.shortage.subscribe();
     loop {
         let started = Instant::now();
@@ -49,13 +51,13 @@ pub(crate) async fn run(runner: Arc<Runner>) {
         is_doubtful = false;
         let next = match outcome {
             Ok(pause) => {
-                (runner.status.lock().error, backoff, failing_since) = (None, BACKOFF_MIN, None);
+                (runner.status.lock().error, backoff, failing_since) = (None, BACKOFF, None);
                 started + pause
             }
             // Outdated metadata can look like a history that disagrees, so the round is repeated with the newest.
             Err(Fault::Stop(_)) => {
                 (cache, is_doubtful) = (Cache::default(), newest_image(&runner.host.node).await.is_ok());
-                Instant::now() + BACKOFF_MIN
+                Instant::now() + RECHECK_DELAY
             }
             Err(Fault::Retry(error)) => {
                 let error: String = error.chars().take(ERROR_CHARS_MAX).collect();
@@ -68,9 +70,9 @@ pub(crate) async fn run(runner: Arc<Runner>) {
                 } else {
                     tracing::debug!(table = runner.name, error, "a round of a table has failed");
                 }
-                (runner.status.lock().error, cache, backoff) =
-                    (Some(error), Cache::default(), (backoff * 2).min(BACKOFF_MAX));
-                Instant::now() + backoff
+                runner.status.lock().error = Some(error);
+                cache = Cache::default();
+                Instant::now() + backoff.next_pause()
             }
         };
         sleep(PAUSE_MIN).await;
@@ -100,7 +102,7 @@ async fn round(
         .await?;
     runner.status.lock().is_read_only = store.is_read_only();
     let state = match (state, &enabled) {
-        _ if store.is_read_only() => return Ok(BACKOFF_MAX),
+        _ if store.is_read_only() => return Ok(PAUSE_MAX),
         _ if !host.node.knows_own_registration(&image) => return Ok(POLL_INTERVAL),
         (Some(state), _) if *state.topic == *runner.topic => state,
         (None, Some((topic, settings))) => create(runner, &store, topic, settings).await?,
@@ -117,7 +119,7 @@ async fn round(
     let outcome = match (moved_to, enabled) {
         _ if round.state.is_dropping => Box::pin(round.drop_table()).await.map(|()| POLL_INTERVAL),
         (Some(to), _) => Box::pin(round.relocate(&to)).await.map(|()| Duration::ZERO),
-        (None, None) => Ok(BACKOFF_MAX),
+        (None, None) => Ok(PAUSE_MAX),
         _ if round.state.stop.is_some() => Ok(POLL_INTERVAL),
         (None, Some((topic, settings))) => {
             let advanced = Box::pin(round.advance(&topic, &settings, schedule)).await;
@@ -127,7 +129,7 @@ async fn round(
     };
     Box::pin(round.discard_attempt()).await;
     match outcome {
-        Err(Fault::Stop(_)) if round.state.stop.is_some() => Ok(BACKOFF_MAX),
+        Err(Fault::Stop(_)) if round.state.stop.is_some() => Ok(PAUSE_MAX),
         Err(Fault::Stop(reason)) if may_stop => {
             *round.cache = Cache::default();
             let stop = Some(reason.chars().take(ERROR_CHARS_MAX).collect());
@@ -251,7 +253,7 @@ mod tests {
         assert_eq!(check_settings(&state("upsert", "bytes", 1), &upsert), Ok(()));
         assert_eq!(check_settings(&state("upsert", "json", 0), &upsert), Ok(()));
         assert_eq!(check_settings(&state("append", "json", 1), &append), Ok(()));
-        assert_eq!(check_settings(&state("upsert", "", 1), &upsert), Ok(()), "an older release created it");
+        assert_eq!(check_settings(&state("upsert", "", 1), &upsert), Ok(()), "a table of format 4");
     }
 
     #[test]

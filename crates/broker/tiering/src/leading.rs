@@ -19,6 +19,7 @@ mod leftovers;
 use std::sync::Arc;
 use std::time::Duration;
 
+use backoff::Backoff;
 use model::{LeaderEpoch, Offset, Uuid};
 use network::file_work;
 use node::{Node, clock};
@@ -32,8 +33,7 @@ use crate::failure::Failure;
 use crate::position::Replayed;
 use crate::{Tiering, id_of, key_of, ms_ago};
 
-const BACKOFF_MIN: Duration = Duration::from_millis(500);
-const BACKOFF_MAX: Duration = Duration::from_secs(30);
+const BACKOFF: Backoff = Backoff::new(Duration::from_millis(500), Duration::from_secs(30));
 
 /// The context of one tiering pass, within one leader epoch.
 struct LeaderPass<'a> {
@@ -55,7 +55,7 @@ struct View {
 impl Tiering {
     /// Copies and deletes segments until there is no work left or this broker loses leadership.
     pub(super) async fn lead(&self, partition: &Arc<Partition>) {
-        let mut pause = BACKOFF_MIN;
+        let mut backoff = BACKOFF;
         loop {
             let Some(node) = self.node.upgrade() else { return };
             let (leader, epoch) = partition.leader();
@@ -75,8 +75,7 @@ impl Tiering {
             if let Some(partitions) = failing {
                 tracing::warn!(partition = %partition.id(), error = %failure, partitions, "failed to upload or expire remote segments; will retry");
             }
-            tokio::time::sleep(pause).await;
-            pause = (pause * 2).min(BACKOFF_MAX);
+            tokio::time::sleep(backoff.next_pause()).await;
         }
     }
 

@@ -21,7 +21,7 @@ use node::{Node, clock};
 use protocol::messages::fetch::FetchPartition;
 use remote_store::{RemoteEvent, RemoteMetadataRecord, TopicIdPartition};
 use replication::{FetchIsolation, Watch, Watching};
-use supervisor::Backoff;
+use supervisor::RestartPause;
 use tokio::time::Instant;
 
 use crate::metadata_topic::new_topic;
@@ -50,7 +50,7 @@ impl Tiering {
     /// Replays the partitions of the topic that this broker needs. Never returns.
     pub(super) async fn follow_metadata_log(self: Arc<Self>) {
         let mut topic_id = None;
-        let (mut led, mut backoff) = (Led::default(), Backoff::default());
+        let (mut led, mut backoff) = (Led::default(), RestartPause::default());
         let (mut needed, mut needed_until) = (BTreeSet::new(), Instant::now());
         loop {
             let Some(node) = self.node.upgrade() else { return };

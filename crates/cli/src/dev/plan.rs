@@ -234,11 +234,9 @@ fn create_table_storage(dir: &Path) -> Result<String, String> {
         .and_then(|()| storage::fs::access::restrict_root(dir, |_| true))
         .and_then(|_| dir.canonicalize());
     let dir = created.map_err(|error| format!("failed to create {}: {error}", dir.display()))?;
-    let encode = |&byte: &u8| {
-        let is_plain = byte.is_ascii_alphanumeric() || b"/-_.".contains(&byte);
-        if is_plain { char::from(byte).to_string() } else { format!("%{byte:02X}") }
-    };
-    Ok(format!("file://{}", dir.as_os_str().as_encoded_bytes().iter().map(encode).collect::<String>()))
+    let url =
+        url::Url::from_file_path(&dir).map_err(|()| format!("{} is not an absolute path", dir.display()))?;
+    Ok(url.into())
 }
 
 /// Returns the ports that are saved in the directory, after choosing and saving them if it is new.

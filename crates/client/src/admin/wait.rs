@@ -2,14 +2,14 @@
 
 use std::time::Duration;
 
+use backoff::Backoff;
 use model::BrokerId;
 use protocol::Request;
 use tokio::time::Instant;
 
 use crate::{ClientError, Cluster, Target};
 
-const PAUSE: Duration = Duration::from_millis(50);
-const PAUSE_MAX: Duration = Duration::from_millis(500);
+const BACKOFF: Backoff = Backoff::new(Duration::from_millis(50), Duration::from_millis(500));
 
 /// How long an operation waits for a leader or coordinator.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -35,28 +35,27 @@ impl Wait {
         tokio::time::timeout(after, sent).await.map_err(expired)?
     }
 
-    pub(super) fn backoff(self, cluster: &Cluster) -> Backoff {
+    pub(super) fn backoff(self, cluster: &Cluster) -> Retries {
         let timeout = match self {
             Self::ForFailover => cluster.options().request_timeout,
             Self::AtMost(timeout) => timeout,
         };
-        Backoff { deadline: Instant::now() + timeout, pause: PAUSE }
+        Retries { deadline: Instant::now() + timeout, backoff: BACKOFF }
     }
 }
 
 /// Growing pauses between retries, with one deadline for all items of an operation.
-pub(super) struct Backoff {
+pub(super) struct Retries {
     deadline: Instant,
-    pause: Duration,
+    backoff: Backoff,
 }
 
-impl Backoff {
+impl Retries {
     pub(super) fn allows_retry(&self) -> bool {
         Instant::now() < self.deadline
     }
 
     pub(super) async fn pause(&mut self) {
-        tokio::time::sleep(self.pause).await;
-        self.pause = (self.pause * 2).min(PAUSE_MAX);
+        tokio::time::sleep(self.backoff.next_pause()).await;
     }
 }

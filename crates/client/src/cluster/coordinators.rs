@@ -7,7 +7,7 @@ use model::{BrokerId, ErrorCode};
 use protocol::messages::find_coordinator::FindCoordinatorRequest;
 use tokio::time::Instant;
 
-use super::{Cluster, CoordinatorKind, PAUSE, PAUSE_MAX, PIPELINED_MAX};
+use super::{BACKOFF, Cluster, CoordinatorKind, PIPELINED_MAX};
 use crate::ClientError;
 
 const KEYS_PER_REQUEST: usize = 2_000;
@@ -21,16 +21,15 @@ impl Cluster {
     /// No coordinator is found within the request timeout.
     pub async fn coordinator(&self, kind: CoordinatorKind, key: &str) -> Result<BrokerId, ClientError> {
         let deadline = Instant::now() + self.options.request_timeout;
-        let mut pause = PAUSE;
+        let mut backoff = BACKOFF;
         loop {
             match self.find_coordinators(kind, &[key]).await.pop().unwrap_or_else(|| missing(key)) {
                 Err(error)
                     if error.code() == Some(ErrorCode::CoordinatorNotAvailable)
-                        && Instant::now() + pause <= deadline => {}
+                        && Instant::now() < deadline => {}
                 found => return found,
             }
-            tokio::time::sleep(pause).await;
-            pause = (pause * 2).min(PAUSE_MAX);
+            tokio::time::sleep_until(deadline.min(Instant::now() + backoff.next_pause())).await;
         }
     }
 

@@ -7,7 +7,7 @@ use std::time::Duration;
 use model::{BrokerId, ErrorCode, Uuid};
 use tokio::time::Instant;
 
-use super::{Cluster, PAUSE, PAUSE_MAX, State};
+use super::{BACKOFF, Cluster, PAUSE, PAUSE_MAX, State};
 use crate::ClientError;
 use crate::metadata::{Topic, Topics};
 
@@ -175,17 +175,15 @@ impl Cluster {
     /// There is no such partition, or it has no leader.
     pub async fn leader(&self, topic: &str, partition: i32) -> Result<BrokerId, ClientError> {
         let deadline = Instant::now() + self.options.request_timeout;
-        let mut pause = PAUSE;
+        let mut backoff = BACKOFF;
         loop {
             match self.current_leader(topic, partition).await {
                 Err(error)
-                    if error.code() == Some(ErrorCode::LeaderNotAvailable)
-                        && Instant::now() + pause <= deadline => {}
+                    if error.code() == Some(ErrorCode::LeaderNotAvailable) && Instant::now() < deadline => {}
                 found => return found,
             }
             self.forget_topic(topic);
-            tokio::time::sleep(pause).await;
-            pause = (pause * 2).min(PAUSE_MAX);
+            tokio::time::sleep_until(deadline.min(Instant::now() + backoff.next_pause())).await;
         }
     }
 

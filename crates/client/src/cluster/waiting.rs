@@ -2,9 +2,10 @@
 
 use std::time::Duration;
 
+use backoff::Backoff;
 use tokio::time::Instant;
 
-use super::{Cluster, PAUSE, PAUSE_MAX};
+use super::{BACKOFF, Cluster};
 use crate::ClientError;
 
 #[derive(Clone, Copy, Debug)]
@@ -16,7 +17,7 @@ pub(super) struct WaitOptions {
 /// The waiting that is left for one request.
 pub(super) struct Wait {
     deadline: Instant,
-    pause: Duration,
+    backoff: Backoff,
     on_retry: fn(&ClientError),
 }
 
@@ -33,7 +34,7 @@ impl Cluster {
             self.wait.unwrap_or(WaitOptions { limit: Duration::ZERO, on_retry: |_| {} });
         // The bound keeps the sum from overflowing.
         let deadline = Instant::now() + limit.min(Duration::from_secs(u32::MAX.into()));
-        Wait { deadline, pause: PAUSE, on_retry }
+        Wait { deadline, backoff: BACKOFF, on_retry }
     }
 }
 
@@ -45,8 +46,7 @@ impl Wait {
             return false;
         }
         (self.on_retry)(error);
-        tokio::time::sleep(self.pause.min(left)).await;
-        self.pause = (self.pause * 2).min(PAUSE_MAX);
+        tokio::time::sleep(self.backoff.next_pause().min(left)).await;
         true
     }
 }

@@ -17,6 +17,7 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
+use backoff::Backoff;
 use model::{BrokerId, Uuid};
 use tokio::task::JoinSet;
 
@@ -28,7 +29,7 @@ use crate::admin::offsets::OffsetSpec;
 use crate::{ClientError, Cluster, Metadata, Record, Topic, Topics, now_ms};
 use cursor::{Cursor, OutOfRange, Step};
 
-const PAUSE_MAX: Duration = Duration::from_millis(500);
+const BACKOFF: Backoff = Backoff::new(PAUSE, Duration::from_millis(500));
 
 /// A reader whose methods do not fail: a partition that cannot be read is retried while the others continue, and is
 /// listed by [`Self::unavailable`]. Prefetches one response per broker. All methods are cancel safe.
@@ -43,8 +44,8 @@ pub struct RangeReader {
     /// The requests in flight to brokers.
     busy: BTreeSet<(BrokerId, Kind)>,
     is_refreshing: bool,
-    /// Delay of the next metadata refresh, which paces all retries.
-    pause: Duration,
+    /// Metadata refreshes since no partition was failing. Their pauses pace all retries.
+    refreshes: u32,
     /// Number of requests sent to brokers.
     turn: usize,
     /// See [`Self::rewinding`].
@@ -93,7 +94,7 @@ impl RangeReader {
             tasks: JoinSet::new(),
             busy: BTreeSet::new(),
             is_refreshing: false,
-            pause: Duration::ZERO,
+            refreshes: 0,
             turn: 0,
             rewinds: false,
             out_of_range: OutOfRange::SkipDeleted,
@@ -293,7 +294,7 @@ impl RangeReader {
         }
         if stale.is_empty() {
             if !self.cursors.values().any(|cursor| cursor.availability.is_failing()) {
-                self.pause = Duration::ZERO;
+                self.refreshes = 0;
             }
         } else if !self.is_refreshing {
             self.spawn_refresh(stale);
@@ -318,8 +319,9 @@ impl RangeReader {
     }
 
     fn spawn_refresh(&mut self, topics: BTreeSet<Arc<str>>) {
-        let (cluster, pause) = (Arc::clone(&self.cluster), self.pause);
-        self.pause = (pause * 2).clamp(PAUSE, PAUSE_MAX);
+        let cluster = Arc::clone(&self.cluster);
+        let pause = self.refreshes.checked_sub(1).map_or_default(|earlier| BACKOFF.pause_after(earlier));
+        self.refreshes = self.refreshes.saturating_add(1);
         self.is_refreshing = true;
         self.tasks.spawn(async move {
             tokio::time::sleep(pause).await;

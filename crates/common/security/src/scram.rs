@@ -222,7 +222,6 @@ mod tests {
     }
 
     fn hex(text: &str) -> Vec<u8> {
-        let digits = |at: usize| u8::from_str_radix(&text[at..at + 2], 16).unwrap();
-        (0..text.len()).step_by(2).map(digits).collect()
+        hex::decode(text).unwrap()
     }
 }

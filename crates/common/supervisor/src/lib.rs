@@ -15,6 +15,6 @@ mod task;
 #[cfg(test)]
 mod tests;
 
-pub use restart::{Backoff, spawn_restarting};
+pub use restart::{RestartPause, spawn_restarting};
 pub use state::{Panics, Policy, Supervisor};
 pub use task::Task;

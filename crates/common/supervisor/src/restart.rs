@@ -2,18 +2,18 @@
 
 use std::time::Duration;
 
+use backoff::Backoff;
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep};
 
 use crate::task::Task;
 
-const PAUSE_MIN: Duration = Duration::from_millis(100);
-/// Less than the timeouts of a shutdown, which waits for some tasks.
-const PAUSE_MAX: Duration = Duration::from_secs(5);
+/// The maximum is less than the timeouts of a shutdown, which waits for some tasks.
+const BACKOFF: Backoff = Backoff::new(Duration::from_millis(100), Duration::from_secs(5));
 /// Time without a failure after which the pause is the shortest again.
 const RESET_AFTER: Duration = Duration::from_secs(60);
 
-/// Spawns `run(state)`, and runs it again with a [`Backoff`] whenever it panics. The task ends when `run` returns.
+/// Spawns `run(state)`, and runs it again with a [`RestartPause`] whenever it panics. The task ends when `run` returns.
 pub fn spawn_restarting<S, F>(
     name: &'static str,
     state: S,
@@ -24,7 +24,7 @@ where
     F: Future<Output: Send> + Send + 'static,
 {
     Task::critical(name).spawn(async move {
-        let mut backoff = Backoff::default();
+        let mut backoff = RestartPause::default();
         while Task::restarted(name).catch_async(run(state.clone())).await.is_none() {
             backoff.wait().await;
         }
@@ -33,17 +33,17 @@ where
 
 /// The pause before work starts over. It doubles while the failures continue.
 #[derive(Debug, Default)]
-pub struct Backoff {
-    /// The length of the last pause, and its end.
-    last: Option<(Duration, Instant)>,
+pub struct RestartPause {
+    /// The series of the last pause, and that pause's end.
+    last: Option<(Backoff, Instant)>,
 }
 
-impl Backoff {
+impl RestartPause {
     /// Pauses after a failure.
     pub async fn wait(&mut self) {
         let recent = self.last.filter(|(_, ended)| ended.elapsed() < RESET_AFTER);
-        let pause = recent.map_or(PAUSE_MIN, |(pause, _)| (pause * 2).min(PAUSE_MAX));
-        sleep(pause).await;
-        self.last = Some((pause, Instant::now()));
+        let mut backoff = recent.map_or(BACKOFF, |(backoff, _)| backoff);
+        sleep(backoff.next_pause()).await;
+        self.last = Some((backoff, Instant::now()));
     }
 }

@@ -30,7 +30,15 @@ async fn restarts_back_off_up_to_a_limit_and_are_quick_again_after_a_healthy_run
     });
     task.await.unwrap();
     let gaps_ms: Vec<_> = starts.lock().windows(2).map(|pair| (pair[1] - pair[0]).as_millis()).collect();
-    assert_eq!(gaps_ms, [100, 200, 400, 800, 1600, 3200, 5000, 5000, 60_100]);
+    let bounds = [100, 200, 400, 800, 1600, 3200, 5000, 5000]
+        .map(|ms| ms / 2..=ms)
+        .into_iter()
+        .chain([60_050..=60_100]);
+    // The timer rounds up to a millisecond.
+    let is_within = |(gap, bounds): (&u128, std::ops::RangeInclusive<u128>)| {
+        bounds.contains(gap) || *gap == bounds.end() + 1
+    };
+    assert!(gaps_ms.len() == 9 && gaps_ms.iter().zip(bounds).all(is_within), "{gaps_ms:?}");
     let supervisor = Supervisor::current();
     assert_eq!(counts(&supervisor), [("loop", Policy::Restarted, 9)]);
     assert_eq!(supervisor.failure(), None);

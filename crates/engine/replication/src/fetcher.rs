@@ -24,6 +24,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use backoff::Backoff;
 use model::{LeaderEpoch, Millis, Offset};
 use tokio::time::{Instant, sleep, sleep_until};
 
@@ -94,7 +95,7 @@ pub struct Fetcher<E> {
     endpoint: E,
     mailbox: Arc<Mailbox>,
     clock: fn() -> Millis,
-    backoff_max: Duration,
+    backoff: Backoff,
     partitions: HashMap<PartitionKey, Followed>,
     /// Partitions whose position may have changed since they were last requested.
     dirty: Vec<PartitionKey>,
@@ -116,7 +117,7 @@ impl<E: LeaderEndpoint> Fetcher<E> {
             endpoint,
             mailbox,
             clock,
-            backoff_max: backoff_max.max(BACKOFF_MIN),
+            backoff: Backoff::new(BACKOFF_MIN, backoff_max.max(BACKOFF_MIN)),
             partitions: HashMap::new(),
             dirty: Vec::new(),
             delayed: Vec::new(),
@@ -383,7 +384,7 @@ impl<E: LeaderEndpoint> Fetcher<E> {
             return;
         }
         tracing::debug!(%error, "failed to fetch from the leader");
-        let wait = BACKOFF_MIN.saturating_mul(1 << self.failures.min(10)).min(self.backoff_max);
+        let wait = self.backoff.pause_after(self.failures);
         self.failures = self.failures.saturating_add(1);
         tokio::select! {
             () = sleep(wait) => {}
@@ -532,7 +533,7 @@ impl<E: LeaderEndpoint> Fetcher<E> {
     /// Backs off from fetching the partition. Returns whether `problem` is new.
     fn delay(&mut self, key: PartitionKey, problem: String) -> bool {
         let Some(followed) = self.partitions.get_mut(&key) else { return false };
-        let wait = BACKOFF_MIN.saturating_mul(1 << followed.failures.min(10)).min(self.backoff_max);
+        let wait = self.backoff.pause_after(followed.failures);
         followed.failures = followed.failures.saturating_add(1);
         self.suspend(key, Instant::now() + wait);
         let mut problems = self.mailbox.problems.lock();

@@ -79,11 +79,8 @@ impl ObjectStore {
     fn apply(&self, method: &Method, uri: &Uri, headers: &HeaderMap, body: Bytes) -> Response {
         let key = decode(uri.path().strip_prefix(BUCKET).unwrap().trim_start_matches('/'));
         let parameter = |name: &str| {
-            let pairs = uri.query().unwrap_or_default().split('&');
-            pairs
-                .filter_map(|pair| pair.split_once('='))
-                .find(|pair| pair.0 == name)
-                .map(|pair| decode(pair.1))
+            let mut pairs = form_urlencoded::parse(uri.query().unwrap_or_default().as_bytes());
+            pairs.find(|pair| pair.0 == name).map(|pair| pair.1.into_owned())
         };
         self.changes.fetch_add(u32::from(!method.is_safe()), Ordering::Relaxed);
         let mut objects = self.objects.lock();

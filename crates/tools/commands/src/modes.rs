@@ -3,6 +3,7 @@
 use std::collections::HashSet;
 use std::time::Duration;
 
+use backoff::Backoff;
 use client::ClientError;
 use client::admin::balancing::{self, limit};
 use model::{BrokerId, ErrorCode};
@@ -16,8 +17,7 @@ use crate::words::iso;
 
 /// The mode of a node that the controller does not list.
 pub(crate) const NORMAL: &str = "normal";
-const POLL_INTERVAL_MIN: Duration = Duration::from_millis(50);
-const POLL_INTERVAL_MAX: Duration = Duration::from_secs(1);
+const POLLS: Backoff = Backoff::new(Duration::from_millis(50), Duration::from_secs(1));
 /// Time that the last poll may take beyond `--wait`.
 const LAST_POLL_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -27,8 +27,7 @@ pub(crate) async fn describe(
     alternative: &'static str,
 ) -> Result<BalancingResponse, Failure> {
     balancing::describe(&session.cluster).await?.ok_or_else(|| {
-        let message =
-            "this command needs Ottla's controller; the cluster runs Apache Kafka or an older Ottla";
+        let message = "this command needs Ottla's controller; the cluster runs Apache Kafka";
         Failure::new(ErrorCode::UnsupportedVersion.name(), message.to_owned()).with_hint(alternative)
     })
 }
@@ -86,7 +85,8 @@ pub(crate) async fn wait(
     limit: Duration,
     mut poll: impl AsyncFnMut() -> Result<Option<Pending>, ClientError>,
 ) -> Result<(), Failure> {
-    let (started, mut pause) = (Instant::now(), POLL_INTERVAL_MIN);
+    let started = Instant::now();
+    let mut polls = POLLS;
     let mut progress = Progress::new(session.common.quiet);
     let mut printed: HashSet<String> = HashSet::new();
     loop {
@@ -113,8 +113,7 @@ pub(crate) async fn wait(
         }
         printed = pending.obstacles.into_iter().collect();
         progress.line(&pending.progress);
-        tokio::time::sleep(pause).await;
-        pause = (pause * 2).min(POLL_INTERVAL_MAX);
+        tokio::time::sleep(polls.next_pause()).await;
     }
 }
 

@@ -2,6 +2,8 @@
 
 use std::str::FromStr;
 
+use percent_encoding::percent_decode_str;
+
 use crate::answer::Failure;
 
 /// A parsed query string.
@@ -10,11 +12,9 @@ pub(crate) struct Parameters(Vec<(String, String)>);
 
 impl Parameters {
     pub(crate) fn parse(text: &str) -> Result<Self, Failure> {
-        let pairs = text.split('&').filter(|pair| !pair.is_empty()).map(|pair| {
-            let (name, value) = pair.split_once('=').unwrap_or((pair, ""));
-            Ok((decoded(&name.replace('+', " "))?, decoded(&value.replace('+', " "))?))
-        });
-        pairs.collect::<Result<_, Failure>>().map(Self)
+        // The parser would replace invalid bytes.
+        decoded(text)?;
+        Ok(Self(form_urlencoded::parse(text.as_bytes()).into_owned().collect()))
     }
 
     /// Returns a parameter. An empty one counts as absent, because forms send all their fields.
@@ -39,24 +39,8 @@ pub(crate) fn segments(path: &str) -> Result<Vec<String>, Failure> {
 }
 
 fn decoded(text: &str) -> Result<String, Failure> {
-    let mut bytes = Vec::with_capacity(text.len());
-    let mut rest = text.as_bytes();
-    while let Some((first, behind)) = rest.split_first() {
-        let escaped = behind
-            .first_chunk::<2>()
-            .and_then(|pair| u8::from_str_radix(std::str::from_utf8(pair).ok()?, 16).ok());
-        match (first, escaped) {
-            (b'%', Some(byte)) => {
-                bytes.push(byte);
-                rest = behind.get(2..).unwrap_or_default();
-            }
-            _ => {
-                bytes.push(*first);
-                rest = behind;
-            }
-        }
-    }
-    String::from_utf8(bytes).map_err(|_| Failure::bad(format!("{text:?} is not valid UTF-8 after decoding")))
+    let decoded = percent_decode_str(text).decode_utf8();
+    decoded.map(String::from).map_err(|_| Failure::bad(format!("{text:?} is not valid UTF-8 after decoding")))
 }
 
 #[cfg(test)]
@@ -66,7 +50,8 @@ mod tests {
     #[test]
     fn what_a_browser_encodes_is_decoded() {
         assert_eq!(segments("/groups/a%2Fb%20%3Cscript%3E/").unwrap(), ["groups", "a/b <script>"]);
-        assert_eq!(segments("/50%/%zz").unwrap(), ["50%", "%zz"]);
+        assert_eq!(segments("/50%/%zz/%+1").unwrap(), ["50%", "%zz", "%+1"]);
+        assert!(Parameters::parse("key=%ff").is_err());
         assert!(segments("/%ff").is_err());
         let query = Parameters::parse("key=a+b%26c&empty=&limit=12&flag").unwrap();
         assert_eq!((query.get("key"), query.get("empty"), query.get("flag")), (Some("a b&c"), None, None));

@@ -19,18 +19,12 @@ pub(crate) fn shown(bytes: Option<&[u8]>, bytes_max: usize) -> Value {
     };
     let mut shown = match text {
         Some(text) => json!({ "text": text }),
-        None => json!({ "hex": hex(head) }),
+        None => json!({ "hex": hex::encode(head) }),
     };
     if is_cut {
         shown["bytes"] = bytes.len().into();
     }
     shown
-}
-
-fn hex(bytes: &[u8]) -> String {
-    const DIGITS: [char; 16] =
-        ['0', '1', '2', '3', '4', '5', '6', '7', '8', '9', 'a', 'b', 'c', 'd', 'e', 'f'];
-    bytes.iter().flat_map(|byte| [DIGITS[usize::from(byte >> 4)], DIGITS[usize::from(byte & 15)]]).collect()
 }
 
 #[cfg(test)]

@@ -50,7 +50,7 @@ impl Value<'_> {
             Self::Local(instant) => instant.to_string().trim_end_matches('Z').to_owned().into(),
             Self::Interval(interval) => interval.to_string().into(),
             Self::Text(text) | Self::Json(text) | Self::Decimal(text) => Cow::Borrowed(text),
-            Self::Bytes(bytes) => hex(bytes).into(),
+            Self::Bytes(bytes) => hex::encode_upper(bytes).into(),
         })
     }
 
@@ -154,9 +154,4 @@ pub(crate) fn time_literal(text: &str, now_ms: i64) -> Result<Value<'static>, St
 /// Returns the time that text such as `5m ago` stands for in an order comparison, whatever the other side is.
 pub(crate) fn relative_time(text: &str, now_ms: i64) -> Option<Value<'static>> {
     text.ends_with(" ago").then(|| time_literal(text, now_ms).ok())?
-}
-
-pub(crate) fn hex(bytes: &[u8]) -> String {
-    let digits = bytes.iter().flat_map(|byte| [byte >> 4, byte & 15]);
-    digits.map(|digit| char::from(b"0123456789ABCDEF"[usize::from(digit)])).collect()
 }

@@ -23,6 +23,7 @@ pub(crate) struct Query<'a>(Vec<(&'a str, Vec<u8>)>);
 impl<'a> Query<'a> {
     /// Fails for a parameter that is not `known`, because a misspelled one would change what is stored.
     pub(crate) fn parse(text: &'a str, known: &[&str]) -> Result<Self, Failure> {
+        // `form_urlencoded` would replace the bytes that are not UTF-8.
         let pairs = text.split('&').filter(|pair| !pair.is_empty()).map(|pair| {
             let (name, value) = pair.split_once('=').unwrap_or((pair, ""));
             if !known.contains(&name) {

@@ -74,14 +74,18 @@ pub(super) fn router(state: Arc<HttpState>) -> Router {
         .with_state(state)
 }
 
+fn parameters(uri: &Uri) -> form_urlencoded::Parse<'_> {
+    form_urlencoded::parse(uri.query().unwrap_or_default().as_bytes())
+}
+
 /// Refuses a request whose `node_id` or `cluster_id` parameter names another node, which may have had this port.
 async fn check_identity(State(state): State<Arc<HttpState>>, request: Request, next: Next) -> Response {
-    let is_other = |parameter: &str| match parameter.split_once('=') {
-        Some(("node_id", id)) => id.parse() != Ok(state.node_id),
-        Some(("cluster_id", id)) => state.node().is_some_and(|node| **node.image().cluster_id() != *id),
+    let is_other = parameters(request.uri()).any(|(name, id)| match &*name {
+        "node_id" => id.parse() != Ok(state.node_id),
+        "cluster_id" => state.node().is_some_and(|node| **node.image().cluster_id() != *id),
         _ => false,
-    };
-    if request.uri().query().is_some_and(|query| query.split('&').any(is_other)) {
+    });
+    if is_other {
         return answer(
             StatusCode::MISDIRECTED_REQUEST,
             TEXT,
@@ -193,7 +197,7 @@ async fn caught_up(
 ) -> Response {
     let shows_names = shows_names(&state, &headers, &peer).await;
     let mut unready = health::reasons(state.node(), shows_names);
-    let needs_quorum = !uri.query().unwrap_or_default().split('&').any(|it| it == "quorum=optional");
+    let needs_quorum = !parameters(&uri).any(|(name, value)| name == "quorum" && value == "optional");
     unready.retain(|reason| needs_quorum || reason != health::NO_CONTROLLER);
     let verdict = match state.shared_node().filter(|_| unready.is_empty()) {
         Some(node) if !needs_quorum => {

@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use model::{BrokerId, Offset, Uuid};
+use backoff::Backoff;
+use model::{BrokerId, Offset, Uuid, clamp};
 use node::{Node, clock};
 use parking_lot::Mutex;
 use protocol::damaged_records::{DamagedRange, state};
@@ -15,8 +16,7 @@ use timebase::Monotonic;
 use super::copies::{CopyFinder, Source, wait_for};
 use super::{ScrubPace, report};
 
-const BACKOFF_MS_MIN: i64 = 1_000;
-const BACKOFF_MS_MAX: i64 = 60_000;
+const BACKOFF: Backoff = Backoff::new(Duration::from_secs(1), Duration::from_secs(60));
 /// Time for which readers retry while a replica that may have a copy does not respond. They get an error afterwards.
 const UNREACHABLE_MS_MAX: i64 = 300_000;
 /// Time that the followers get to copy the records with `acks=0` or `acks=1` before one of them takes over.
@@ -40,7 +40,7 @@ struct Attempts {
     states: Vec<i8>,
     first_at: Monotonic,
     retry_at: Monotonic,
-    backoff_ms: i64,
+    backoff: Backoff,
 }
 
 /// A topic id, a partition index and a segment's base offset.
@@ -226,7 +226,7 @@ impl Repairer {
 impl Attempts {
     fn new(damage: Vec<(Offset, Offset)>) -> Self {
         let (states, now) = (vec![state::REPAIRING; damage.len()], clock::monotonic());
-        Self { damage, states, first_at: now, retry_at: now, backoff_ms: BACKOFF_MS_MIN }
+        Self { damage, states, first_at: now, retry_at: now, backoff: BACKOFF }
     }
 
     /// Schedules the next attempt, logs each new obstacle, and stops readers from retrying in vain.
@@ -249,8 +249,8 @@ impl Attempts {
                 );
             }
         }
-        (self.states, self.retry_at) = (states, Monotonic(now.0 + self.backoff_ms));
-        self.backoff_ms = (self.backoff_ms * 2).min(BACKOFF_MS_MAX);
+        self.states = states;
+        self.retry_at = Monotonic(now.0 + clamp::millis_i64(self.backoff.next_pause()));
     }
 }
 

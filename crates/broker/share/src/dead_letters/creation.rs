@@ -7,6 +7,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use backoff::Backoff;
 use config::keys::{self, topic};
 use controller::NewTopic;
 use metadata::MetadataImage;
@@ -19,9 +20,7 @@ use tokio::time::{sleep, timeout};
 use super::group::GroupState;
 use super::queue::{Misconfiguration, QueueRules};
 
-/// Backoff between attempts; it doubles.
-const BACKOFF_MIN: Duration = Duration::from_millis(20);
-const BACKOFF_MAX: Duration = Duration::from_secs(2);
+const BACKOFF: Backoff = Backoff::new(Duration::from_millis(20), Duration::from_secs(2));
 /// Interval at which a queued letter checks whether its share partition has closed.
 const CLOSED_CHECK_INTERVAL: Duration = Duration::from_secs(30);
 
@@ -39,7 +38,7 @@ impl TopicCreator {
         group: &GroupState,
         is_closed: &(dyn Fn() -> bool + Sync),
     ) -> bool {
-        let (mut permit, mut backoff) = (None, BACKOFF_MIN);
+        let (mut permit, mut backoff) = (None, BACKOFF);
         while self.must_wait(group_id, group) {
             if is_closed() {
                 return false;
@@ -51,8 +50,7 @@ impl TopicCreator {
             if let Err(failure) = Box::pin(self.create(group_id)).await {
                 group.set_creation_failure(Some(&failure));
             }
-            sleep(backoff).await;
-            backoff = (backoff * 2).min(BACKOFF_MAX);
+            sleep(backoff.next_pause()).await;
         }
         group.set_creation_failure(None);
         true

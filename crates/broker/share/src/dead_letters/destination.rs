@@ -6,6 +6,7 @@
 
 use std::time::Duration;
 
+use backoff::Backoff;
 use model::{ApiError, ErrorCode};
 use node::topic_writer;
 use parking_lot::Mutex;
@@ -16,9 +17,7 @@ use tokio::time::{Instant, sleep};
 const OUTAGE_MAX: Duration = Duration::from_secs(30);
 /// Number of batches that are written or retried at a time.
 const WRITERS_MAX: usize = 4;
-/// Backoff between attempts; it doubles.
-const BACKOFF_MIN: Duration = Duration::from_millis(50);
-const BACKOFF_MAX: Duration = Duration::from_secs(2);
+const BACKOFF: Backoff = Backoff::new(Duration::from_millis(50), Duration::from_secs(2));
 
 #[derive(Debug)]
 pub(super) struct Destination {
@@ -52,7 +51,7 @@ impl Destination {
         let queued_at = Instant::now();
         let _writer = self.writers.acquire().await;
         self.check_outage(queued_at)?;
-        let (mut backoff, mut first_failure) = (BACKOFF_MIN, None);
+        let (mut backoff, mut first_failure) = (BACKOFF, None);
         loop {
             let error = match attempt().await {
                 Ok(written) => {
@@ -69,8 +68,7 @@ impl Destination {
             if now - *first_failure.get_or_insert(now) >= OUTAGE_MAX {
                 return Err(error);
             }
-            sleep(backoff).await;
-            backoff = (backoff * 2).min(BACKOFF_MAX);
+            sleep(backoff.next_pause()).await;
         }
     }
 

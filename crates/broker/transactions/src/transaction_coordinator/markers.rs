@@ -10,6 +10,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+use backoff::Backoff;
 use coordinator::runtime::Submitted;
 use coordinator::txn::{Markers, TxnRequest, TxnResponse};
 use futures_util::future::{join, join_all};
@@ -26,9 +27,8 @@ use super::routing::{Deferrals, Route, route};
 use crate::Transactions;
 use crate::markers::TransactionEnd;
 
-/// Initial backoff before markers are retried; it doubles.
-const BACKOFF_MIN: Duration = Duration::from_millis(10);
 const BACKOFF_MAX: Duration = Duration::from_secs(1);
+const BACKOFF: Backoff = Backoff::new(Duration::from_millis(10), BACKOFF_MAX);
 /// In effect no timeout. A decision may wait for replication for as long as leadership lasts, and must not be
 /// acted on before then.
 const NO_TIMEOUT_MS: u64 = 1 << 40;
@@ -70,7 +70,7 @@ impl TransactionCoordinator {
 
     /// Collects one shard's decided transactions until leadership is lost.
     async fn run_partition(writer: MarkerWriter) {
-        let (mut is_retry, mut backoff) = (false, BACKOFF_MIN);
+        let (mut is_retry, mut backoff) = (false, BACKOFF);
         loop {
             let request = TxnRequest::NextMarkers { collector: writer.collector, is_retry };
             let requested = writer.coordinator.shards.submit(writer.partition, request);
@@ -88,7 +88,7 @@ impl TransactionCoordinator {
                 // The shard was loaded again, and has another task.
                 Ok(TxnResponse::NextMarkers(all)) if all.is_empty() => break,
                 Ok(TxnResponse::NextMarkers(all)) => {
-                    backoff = BACKOFF_MIN;
+                    backoff = BACKOFF;
                     for markers in all {
                         spawn_restarting(
                             "transaction-markers",
@@ -102,7 +102,7 @@ impl TransactionCoordinator {
                     sleep(BACKOFF_MAX).await;
                 }
                 // The decision could not be written or committed, or the shard was dropped.
-                Err(_) => writer.wait(&mut backoff).await,
+                Err(_) => sleep(backoff.next_pause()).await,
             }
         }
         // Not a drop guard: the shard hands out each transaction once, so the writers must outlive a panic of this task.
@@ -151,7 +151,7 @@ impl MarkerWriter {
             transaction_version: markers.client_version.level(),
         };
         let (mut left, mut deferrals) = (markers.partitions.clone(), Deferrals::default());
-        let mut backoff = BACKOFF_MIN;
+        let mut backoff = BACKOFF;
         while !left.is_empty() {
             let image = self.service.node.image();
             deferrals.add(&image, &markers, &left);
@@ -166,7 +166,7 @@ impl MarkerWriter {
             let mut outcomes = outcomes.into_iter();
             left.retain(|_| outcomes.next() == Some(Outcome::Retry));
             if !left.is_empty() {
-                self.wait(&mut backoff).await;
+                sleep(backoff.next_pause()).await;
             }
         }
         let deferred = deferrals.into_list();
@@ -177,15 +177,10 @@ impl MarkerWriter {
                 // No need to wait for the commit: if the record is lost, the markers are written again.
                 Submitted::Done(Ok(_)) | Submitted::Later(_) => break,
                 // The disk may be full, for example. Losing leadership cancels this loop.
-                Submitted::Done(Err(_)) => self.wait(&mut backoff).await,
+                Submitted::Done(Err(_)) => sleep(backoff.next_pause()).await,
             }
         }
         self.coordinator.predecessors.completed(&markers.id.transactional_id).notify_waiters();
-    }
-
-    async fn wait(&self, backoff: &mut Duration) {
-        sleep(*backoff).await;
-        *backoff = (*backoff * 2).min(BACKOFF_MAX);
     }
 
     /// Makes one attempt to write the markers, and returns one outcome per partition.

@@ -52,10 +52,8 @@ fn attribute(sequence: AnyRef<'_>) -> Option<String> {
     match (keyword, AnyRef::from_der(value).ok().and_then(text)) {
         (Some(keyword), Some(text)) => Some(format!("{keyword}={}", escape(&text))),
         (keyword, _) => {
-            let mut written = keyword.map_or_else(|| dotted(id.value()), str::to_owned);
-            written.push_str("=#");
-            value.iter().for_each(|byte| written.push_str(&format!("{byte:02x}")));
-            Some(written)
+            let name = keyword.map_or_else(|| dotted(id.value()), str::to_owned);
+            Some(format!("{name}=#{}", hex::encode(value)))
         }
     }
 }
@@ -161,9 +159,8 @@ mod tests {
 
     #[test]
     fn names_are_written_as_java_writes_them() {
-        for (hex, name) in NAMES {
-            let digits = |at: usize| u8::from_str_radix(&hex[at..at + 2], 16).unwrap();
-            let der: Vec<u8> = (0..hex.len()).step_by(2).map(digits).collect();
+        for (digits, name) in NAMES {
+            let der = hex::decode(digits).unwrap();
             assert_eq!(distinguished_name(&Vec::from_der(&der).unwrap()).as_deref(), Some(*name));
         }
         assert_eq!(escape(" a "), "\\ a\\ ");

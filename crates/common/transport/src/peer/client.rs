@@ -7,6 +7,7 @@ use std::sync::atomic::{AtomicI32, AtomicUsize, Ordering};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
+use backoff::Backoff;
 use bytes::Bytes;
 use config::listeners::host_and_port;
 use parking_lot::Mutex;
@@ -21,8 +22,8 @@ use super::options::PeerOptions;
 use crate::connect::{TIMED_OUT, connect_to, is_numeric, resolve};
 
 /// After a failed connection attempt, requests fail immediately for this long. Doubles with each failure.
-const BACKOFF_MIN: Duration = Duration::from_millis(50);
 const BACKOFF_MAX: Duration = Duration::from_millis(500);
+const BACKOFF: Backoff = Backoff::new(Duration::from_millis(50), BACKOFF_MAX);
 /// Length of the size field that precedes each frame.
 const FRAME_SIZE_LEN: usize = 4;
 
@@ -358,7 +359,7 @@ impl PeerClient {
                 Ok(connection)
             }
             Err(reason) => {
-                let backoff = BACKOFF_MIN.saturating_mul(1 << state.failures.min(8)).min(BACKOFF_MAX);
+                let backoff = BACKOFF.pause_after(state.failures);
                 state.failures = state.failures.saturating_add(1);
                 state.backoff = Some((Instant::now() + backoff, reason.clone()));
                 Err(self.unreachable(reason))

@@ -81,8 +81,7 @@ pub(super) fn decrypt_traditional(
         "DES-EDE3-CBC" => (cbc::<des::TdesEde3>, 24),
         _ => return Err(UNSUPPORTED),
     };
-    let byte = |at: usize| u8::from_str_radix(iv.get(at..at + 2)?, 16).ok();
-    let iv: Vec<u8> = (0..iv.len()).step_by(2).map(byte).collect::<Option<_>>().ok_or(DAMAGED)?;
+    let iv = hex::decode(iv).map_err(|_| DAMAGED)?;
     let salt = iv.get(..SALT_LEN).ok_or(DAMAGED)?;
     // OpenSSL's `EVP_BytesToKey` with MD5 and one iteration.
     let first = Md5::new().chain_update(password).chain_update(salt).finalize();

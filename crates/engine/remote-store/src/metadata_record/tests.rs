@@ -11,9 +11,8 @@ use crate::topic_id_partition::TopicIdPartition;
 const PARTITION: &str = "076f726465727301020304050607088090a0b0c0d0e0f00000000300";
 const SEGMENT_ID: &str = "1111111111111111222222222222222200";
 
-fn bytes(hex: &[&str]) -> Bytes {
-    let digits = hex.concat();
-    (0..digits.len()).step_by(2).map(|at| u8::from_str_radix(&digits[at..at + 2], 16).unwrap()).collect()
+fn bytes(digits: &[&str]) -> Bytes {
+    hex::decode(digits.concat()).unwrap().into()
 }
 
 fn record(event: RemoteEvent) -> RemoteMetadataRecord {

@@ -372,7 +372,8 @@ async fn corrections_that_do_not_help_back_off() {
         while fetcher.mailbox.answered.get() < 20 {
             assert!(!fetcher.step().await);
         }
-        assert!(began.elapsed() > Duration::from_secs(10), "{:?}", began.elapsed());
+        // Jitter shortens each pause by up to half.
+        assert!(began.elapsed() > Duration::from_secs(5), "{:?}", began.elapsed());
     }
 }
 

@@ -1,6 +1,5 @@
 //! A request's query parameters. Unknown ones are ignored.
 
-use percent_encoding::percent_decode_str;
 use schema_formats::{Format, Rendering};
 
 use crate::error::{Error, Quoted, code};
@@ -15,11 +14,7 @@ pub(crate) struct Parameters {
 
 impl Parameters {
     pub(super) fn parse(query: &str, context: Option<String>) -> Self {
-        let decode =
-            |text: &str| percent_decode_str(&text.replace('+', " ")).decode_utf8_lossy().into_owned();
-        let pairs = query.split('&').filter(|pair| !pair.is_empty());
-        let pairs = pairs.map(|pair| pair.split_once('=').unwrap_or((pair, "")));
-        Self { pairs: pairs.map(|(name, value)| (decode(name), decode(value))).collect(), context }
+        Self { pairs: form_urlencoded::parse(query.as_bytes()).into_owned().collect(), context }
     }
 
     /// Returns the context of subjects that do not name one.

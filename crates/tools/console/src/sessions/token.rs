@@ -41,7 +41,7 @@ impl Token {
 
     /// Returns the session's id, which reveals neither the token nor the key.
     pub(super) fn id(&self) -> String {
-        self.derive("id").as_ref().iter().map(|byte| format!("{byte:02x}")).collect()
+        hex::encode(self.derive("id"))
     }
 
     /// Encrypts the credentials for the browser's address. Call it once per token.

@@ -7,7 +7,7 @@ use super::cast::whole_of;
 use super::text::{self, Ends};
 use super::{Budget, Comparison, Output, arrays, calendar, containers, extraction, formats, patterns};
 use crate::Value;
-use crate::value::{Number, from_json, hex};
+use crate::value::{Number, from_json};
 
 #[derive(Debug)]
 pub(crate) struct Function {
@@ -120,8 +120,8 @@ pub(crate) static NAMED: &[Function] = &[
     }),
     function(&["hex"], (1, 1), |args, _| match &args[0] {
         number if number.is_number() => Ok(Value::text(format!("{:X}", number.whole()?))),
-        Value::Bytes(bytes) => Ok(Value::text(hex(bytes))),
-        other => Ok(Value::text(hex(other.varchar().as_bytes()))),
+        Value::Bytes(bytes) => Ok(Value::text(hex::encode_upper(bytes))),
+        other => Ok(Value::text(hex::encode_upper(other.varchar().as_bytes()))),
     }),
     function(&["typeof"], (1, 1), |args, _| Ok(Value::text(type_name(&args[0])))),
     function(&["json"], (1, 1), |args, _| {

@@ -214,9 +214,7 @@ fn write_bytes(bytes: Option<&Bytes>, encoding: Encoding, is_terminal: bool, out
             out.extend_from_slice(lines.collect::<Vec<_>>().join("\n").as_bytes());
         }
         Encoding::Plain => out.extend_from_slice(bytes),
-        Encoding::Hex => {
-            bytes.iter().for_each(|byte| out.extend_from_slice(format!("{byte:02x}").as_bytes()));
-        }
+        Encoding::Hex => out.extend_from_slice(hex::encode(bytes).as_bytes()),
         Encoding::Base64 => out.extend_from_slice(STANDARD.encode(bytes).as_bytes()),
     }
 }

@@ -49,8 +49,7 @@ const SHARE_GROUP: [[&str; 2]; 6] = [
 
 pub(super) fn hex(text: &str) -> Bytes {
     let digits: Vec<u8> = text.bytes().filter(u8::is_ascii_hexdigit).collect();
-    let byte = |pair: &[u8]| u8::from_str_radix(std::str::from_utf8(pair).unwrap(), 16).unwrap();
-    digits.chunks(2).map(byte).collect()
+    hex::decode(digits).unwrap().into()
 }
 
 fn replay(world: &mut World, record: &CoordinatorRecord) {

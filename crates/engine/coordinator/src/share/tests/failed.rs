@@ -158,18 +158,22 @@ fn malformed_fields_are_not_decoded() {
 }
 
 /// Each line of the table has a record's key and value, and then what Kafka's coordinator reads: the start offset and the batches.
-/// `tests/coordinators/share_state.rs` checks that the results are Kafka's.
+/// `tests/subjects/coordinators/share_state.rs` checks that the results are Kafka's.
 #[test]
 fn kafka_reads_the_records_that_have_failed_jobs() {
     let mut world = loaded(2);
     assert_eq!(edit(&mut world, 1, 1, &[(0..10, REJECTED)]), None);
     assert_eq!(edit(&mut world, 1, 2, &[(2..4, REDRIVEN)]), None);
-    let hex = |bytes: &[u8]| bytes.iter().fold(String::new(), |text, byte| format!("{text}{byte:02x}"));
     let read = ["snapshot 0", "update 0", "update 20 20-21:4:1", "snapshot 20 20-21:4:1"];
     let mut expected = String::new();
     for ((_, record), read) in world.log.iter().zip(read) {
-        writeln!(expected, "{}\t{}\t=>\t{read}", hex(&record.key), hex(record.value.as_ref().unwrap()))
-            .unwrap();
+        writeln!(
+            expected,
+            "{}\t{}\t=>\t{read}",
+            hex::encode(&record.key),
+            hex::encode(record.value.as_ref().unwrap())
+        )
+        .unwrap();
     }
     assert_eq!(include_str!("../../../testdata/share/records.tsv"), expected);
 }

@@ -29,9 +29,8 @@ impl Delimiter {
                 [b'\\', b'0', ..] => (0, 2),
                 [b'\\', b'\\', ..] => (b'\\', 2),
                 [b'\\', b'x', digits @ ..] => {
-                    let digit = |at: usize| char::from(*digits.get(at)?).to_digit(16);
-                    let (high, low) = digit(0).zip(digit(1)).ok_or(r"\x needs two hexadecimal digits")?;
-                    ((high * 16 + low) as u8, 4)
+                    let byte = digits.get(..2).and_then(|pair| hex::decode(pair).ok()?.pop());
+                    (byte.ok_or(r"\x needs two hexadecimal digits")?, 4)
                 }
                 [byte, ..] => (*byte, 1),
             };
