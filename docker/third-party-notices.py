@@ -12,8 +12,6 @@ from pathlib import Path
 from typing import Any
 
 ROOT = Path(__file__).resolve().parent.parent
-# The licences of GitHub repositories whose crates do not include them, named OWNER-REPOSITORY.
-REPOSITORY_LICENCES = ROOT / "docker/licences"
 LICENCE_FILE = re.compile(r"(un)?licen[cs]e|copying|copyright|notice", re.IGNORECASE)
 RULE = "=" * 100
 HEADER = """Third-party notices for Ottla
@@ -53,9 +51,6 @@ def licence_files(package: Package) -> dict[str, str]:
     paths = {path for path in directory.rglob("*") if LICENCE_FILE.match(path.name) and path.suffix != ".rs" and path.is_file()}
     if package["license_file"]:
         paths.add(directory / package["license_file"])
-    kept = REPOSITORY_LICENCES / (package["repository"] or "").removeprefix("https://github.com/").replace("/", "-")
-    if not paths and kept.is_file():
-        return {"LICENSE of its repository": kept.read_text("utf-8").strip()}
     return {str(path.relative_to(directory)): path.read_text("utf-8", "replace").strip() for path in sorted(paths)}
 
 

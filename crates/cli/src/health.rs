@@ -255,9 +255,6 @@ fn probe_http(url: &str, address: &WebAddress, check: Check, timeout: Duration) 
         }
         "200" => Ok(format!("{}: {url}", check.result())),
         "421" if check == Check::SafeToStop => Err(Failure::Final(format!("{url}: {body}"))),
-        "404" if check != Check::Ready => Err(Failure::Final(format!(
-            "{url}: 404; a node of an older release has no such check, so use `ottla cluster health --wait TIME`"
-        ))),
         code => Err(Failure::Transient(format!("{url}: {code} {body}"))),
     }
 }

@@ -8,7 +8,7 @@ use crate::{ClientError, Cluster, Target};
 
 impl Cluster {
     /// Returns the body of one section from one node, or `None` if the node does not have that section: it is Apache
-    /// Kafka or an older Ottla. For a controller, bootstrap from its listener and use [`Target::Any`].
+    /// Kafka. For a controller, bootstrap from its listener and use [`Target::Any`].
     ///
     /// # Errors
     /// The node does not respond, or refuses the request.

@@ -1,8 +1,8 @@
 //! Ottla's feature level: one number that says which of Ottla's own features a node has.
 //!
-//! A broker registers its level with the controller, and every node reports it in ApiVersions. A feature that an older node would ignore
-//! to someone's harm is refused until all nodes have its level, and a broker below that level cannot register while it is in use. A client
-//! checks the level before it sends a private API, because other servers close the connection when they receive one.
+//! A broker registers its level with the controller, and every node reports it in ApiVersions. A feature that a node of the previous release
+//! would ignore to someone's harm is refused until all brokers have its level. A client checks the level before it sends a private API,
+//! because other servers close the connection when they receive one. `docs/development/formats.md` lists the levels by release.
 
 use std::fmt;
 
@@ -19,7 +19,7 @@ impl FeatureLevel {
     pub const BALANCING: Self = Self(3);
     pub const MIRRORING: Self = Self(4);
     pub const TABLES: Self = Self(5);
-    pub const JSON_TABLES: Self = Self(6);
+    /// The level of release 0.5.
     pub const GOVERNANCE: Self = Self(7);
     pub const SAFE_DEFAULTS: Self = Self(8);
     pub const QUEUES: Self = Self(9);
@@ -71,7 +71,6 @@ impl fmt::Display for FeatureLevel {
             Self::BALANCING => "maintenance, decommission and self-balancing",
             Self::MIRRORING => "mirrors",
             Self::TABLES => "tables",
-            Self::JSON_TABLES => "the table format json",
             Self::GOVERNANCE => "groups, roles and tenants",
             Self::SAFE_DEFAULTS => "the safe defaults",
             Self::QUEUES => "redrives in place and jobs over HTTP",

@@ -22,7 +22,7 @@ pub mod messages;
 pub mod mirroring;
 pub mod queues;
 pub mod quorum;
-mod receipts;
+pub mod receipts;
 pub mod records;
 pub mod request;
 pub mod schema;

@@ -1,8 +1,6 @@
-//! Ottla's extensions of share groups: the private API for failed jobs, and the receipts of workers that are not members.
+//! Ottla's private API for the failed jobs of share groups.
 //!
 //! The API's bodies are JSON documents, which `diagnosis::jobs` and the `share` crate define.
-
-pub use crate::receipts::{DeliveryId, Receipt};
 
 /// The API key of [`QueuesRequest`], far above the keys that Kafka uses.
 pub const QUEUES_API_KEY: i16 = 20_008;

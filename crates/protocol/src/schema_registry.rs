@@ -84,7 +84,7 @@ impl Request for SchemaRegistryRequest {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Support {
-    /// The API is not served: the peer is Apache Kafka, an older Ottla, or a controller listener. Do not send the request.
+    /// The API is not served: the peer is Apache Kafka or a controller listener. Do not send the request.
     Absent,
     /// Only other brokers, because it has `ottla.registry.listener=none`.
     BrokersOnly,
@@ -92,7 +92,7 @@ pub enum Support {
 }
 
 impl Support {
-    /// Reads the response to a request that went through [`ask_for_support`].
+    /// Reads the response to a request that went through [`FeatureLevel::ask`](crate::FeatureLevel::ask).
     pub fn of(response: &ApiVersionsResponse) -> Self {
         match response.unknown_tags.read(tags::REGISTRY_SUPPORT) {
             None => Self::Absent,
@@ -109,11 +109,6 @@ impl Support {
     }
 }
 
-/// Makes a request of version 3 or later ask for the broker's [`Support`].
-pub fn ask_for_support(request: &mut ApiVersionsRequest) {
-    request.unknown_tags.mark(tags::REGISTRY_SUPPORT);
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -127,7 +122,7 @@ mod tests {
         };
         let mut request = ApiVersionsRequest::default();
         assert_eq!(answer(&request, Support::Clients), Support::Absent);
-        ask_for_support(&mut request);
+        crate::FeatureLevel::ask(&mut request);
         for support in [Support::Absent, Support::BrokersOnly, Support::Clients] {
             assert_eq!(answer(&request, support), support);
         }

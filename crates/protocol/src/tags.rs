@@ -5,7 +5,7 @@
 //! let throttle: Option<i64> = request.unknown_tags.read(tags::THROTTLE);
 //! ```
 //!
-//! Apache Kafka and older releases ignore a field that they do not know. A change that must not be ignored needs a
+//! Apache Kafka and Ottla ignore a field that they do not know. A change that must not be ignored needs a
 //! [`FeatureLevel`](crate::FeatureLevel).
 //!
 //! The fields are kept in `unknown_tags`, so that the structs of the messages have exactly Kafka's fields.
@@ -100,7 +100,7 @@ tags! {
         DURABLE_ENDS = 20_003: Vec<((Uuid, i32), Offset)>;
         /// A consumer that copies the log wants the batches as they are stored, including those without records.
         STORED_BATCHES = 20_004: ();
-        /// In a follower's report, asks for the response to its waiting fetch. In a response, the leader takes such reports.
+        /// In a follower's report, asks for the response to its waiting fetch. In a response, it tells a follower of release 0.5 that the leader takes such reports.
         END_WAIT = 20_005: ();
         /// A tool wants only the timestamp of a record, so the fetch does not count as traffic of the topic.
         LAG_PROBE = 20_006: ();
@@ -347,7 +347,7 @@ mod tests {
     use crate::records::metadata::no_op_record::NoOpRecord;
 
     #[test]
-    fn fields_are_encoded_in_ascending_order_as_release_0_1_wrote_them() {
+    fn fields_are_encoded_in_ascending_order_as_every_format_has_them() {
         let mut record = NoOpRecord::default();
         record.unknown_tags.set(CRASHED_BROKER, &(BrokerId(3), vec![Uuid([7; 16])]));
         record.unknown_tags.mark(PURGED_TOPICS);

@@ -164,7 +164,7 @@ impl ConfigRules for KeyRules {
         let key = keys::LOG_FLUSH_INTERVAL_MESSAGES;
         let (id, static_value) = match broker.flush_messages {
             Some(reported) => (broker.id, reported),
-            // Apache Kafka and older releases report nothing, and are assumed to be configured like this node.
+            // A registration from Apache Kafka or from before format 5 has none. That broker is assumed to be configured like this node.
             None => (
                 BrokerId(self.config.node_id()),
                 self.config.get_dynamic_long(&DynamicBrokerConfigs::default(), key),

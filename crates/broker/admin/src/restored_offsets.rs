@@ -195,7 +195,7 @@ async fn call_broker(
     if id == admin.node.node_id {
         return lower_offsets::lower(admin, call).await;
     }
-    // An earlier release cannot do it. Nor may it get the call after its upgrade, when its groups have read on.
+    // Release 0.5 cannot do it. Nor may it get the call after its upgrade, when its groups have read on.
     if image.broker(id).is_some_and(|broker| !broker.has_level(FeatureLevel::SAFE_DEFAULTS)) {
         return Ok(vec![None; call.shards.len()]);
     }

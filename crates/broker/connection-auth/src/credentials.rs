@@ -3,7 +3,6 @@
 use std::sync::LazyLock;
 
 use node::clock;
-use protocol::FeatureLevel;
 use security::Refusal;
 use security::sasl::Credentials;
 use security::scram::{Credential, ITERATIONS_MIN, ScramKeys, ScramMechanism};
@@ -51,10 +50,6 @@ impl Credentials for SaslState {
         let owner = tokens.owner(token)?;
         if self.is_local_user(&owner.user) {
             return Err(TokenFault::LocalUser);
-        }
-        if !owner.groups.is_empty() && self.live.image().check_brokers_have(FeatureLevel::GOVERNANCE).is_err()
-        {
-            return Err(TokenFault::GroupsUnsupported);
         }
         Ok(owner)
     }

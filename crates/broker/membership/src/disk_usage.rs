@@ -49,7 +49,7 @@ struct Report {
     content: Option<Arc<Usage>>,
 }
 
-/// The merged reports. Brokers of an older release are missing.
+/// The merged reports. Brokers that have not reported are missing.
 #[derive(Debug, Default)]
 pub struct Sizes {
     /// Bytes that each broker's replicas may occupy: their size plus the free space.

@@ -16,7 +16,6 @@ use metadata::{
 };
 use model::{ApiError, ErrorCode, Millis, Uuid};
 use node::topics::SCHEMAS;
-use protocol::FeatureLevel;
 use protocol::records::metadata::producer_ids_record::ProducerIdsRecord;
 
 pub(crate) use lead::lead_of;
@@ -135,7 +134,6 @@ impl<'a> Draft<'a> {
         if self.image.mirror(self.name).is_none() {
             check_name(self.name)?;
             MirrorSettings::parse(&self.mirror.settings)?;
-            self.image.check_brokers_have(FeatureLevel::MIRRORING)?;
             if self.image.mirrors().count() >= MIRRORS_MAX {
                 return Err(refusal(format!("A cluster can have {MIRRORS_MAX} mirrors.")));
             }

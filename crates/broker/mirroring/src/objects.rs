@@ -14,7 +14,7 @@ use tenancy::Tenant;
 use crate::settings::Kind;
 
 pub(crate) const KINDS: [Kind; 4] = [Kind::Acls, Kind::Quotas, Kind::Users, Kind::GroupSettings];
-/// Starts the keys of marks that do not let the mirror change the object. Older releases take any key that they can parse as that permission.
+/// Starts the keys of marks that do not let the mirror change the object. Before format 5, every mark gave that permission.
 const HANDS_OFF: &str = "!";
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -94,7 +94,7 @@ pub(crate) enum Relation {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Mark {
     pub(crate) relation: Relation,
-    /// The digest of the source's content when the mark was set. Older releases stored none.
+    /// The digest of the source's content when the mark was set. Marks from before format 5 have none.
     pub(crate) digest: Option<u32>,
 }
 

@@ -43,7 +43,7 @@ pub(crate) fn has_stopped_later(here: &MirrorTopic, there: &MirrorTopic) -> bool
         MirrorPhase::Stopped { since_ms, .. } => Some(since_ms),
         _ => None,
     };
-    // The clocks decide only if neither knew of the other: after an older release, or when both failed back at once.
+    // The clocks decide only if neither knew of the other: for a topic from before format 5, or when both failed back at once.
     since_ms(here).is_some()
         && there.source_generation != here.generation
         && (here.source_generation == there.generation || since_ms(here) > since_ms(there))

@@ -83,7 +83,7 @@ pub(crate) async fn links(client: &Cluster, topics: Vec<String>) -> Result<Sourc
     }
 }
 
-/// Returns `None` if the source runs a release that cannot say.
+/// Returns `None` if the source cluster does not know the query.
 pub(crate) async fn adoptions(client: &Cluster, cluster_id: String) -> Result<Option<Vec<Adoption>>, String> {
     let query = SourceQuery::Adoptions(cluster_id);
     match mirrors::call::<SourceState>(client, Target::Any, operation::ASK_SOURCE, &query).await {

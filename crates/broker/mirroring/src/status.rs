@@ -68,7 +68,7 @@ impl PartitionStatus {
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(crate) struct BrokerStatus {
     pub(crate) recovery_point_age_ms: Option<u64>,
-    /// Older releases send none.
+    /// `None` without a recovery point.
     pub(crate) extent: Option<Extent>,
     pub(crate) notices: Vec<String>,
     pub(crate) partitions: Vec<PartitionStatus>,

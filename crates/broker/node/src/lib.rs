@@ -23,7 +23,6 @@ pub mod descriptors;
 pub mod duties;
 pub mod end_offsets;
 pub mod failures;
-pub mod feature_level;
 pub mod forwarding;
 pub mod http;
 pub mod internal_topics;

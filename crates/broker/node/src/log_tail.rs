@@ -21,7 +21,7 @@ use crate::{Node, clock};
 
 /// The first Fetch version with topic ids.
 pub const FETCH_VERSION: i16 = 13;
-/// The replica id that exempts a consumer's fetch from client quotas, given ClusterAction. To older brokers it is any consumer's.
+/// The replica id that exempts a consumer's fetch from client quotas, given ClusterAction.
 pub const SERVICE_REPLICA_ID: i32 = -2;
 const FETCH_BYTES: i32 = 4 << 20;
 const READ_BYTES: usize = 1 << 20;
@@ -143,7 +143,7 @@ pub async fn read_leader(
     let response = client.send(FETCH_VERSION, &request).await;
     let response = response.map_err(|error| ApiError::new(ErrorCode::NetworkException, error.to_string()))?;
     let Some(data) = response.responses.into_iter().flat_map(|topic| topic.partitions).next() else {
-        // An older leader applies client quotas, and then returns no partitions.
+        // Without ClusterAction, the leader applies client quotas, and then returns no partitions.
         return Err(match ErrorCode::from_code(response.error_code) {
             ErrorCode::None => ErrorCode::ThrottlingQuotaExceeded.into(),
             error => error.into(),

@@ -10,7 +10,6 @@ use config::{Config, topic_log_config};
 use futures_util::future::BoxFuture;
 use metadata::{ConfigImage, ConfigResource, MetadataImage, TableState};
 use model::{ApiError, BrokerId, ErrorCode, clamp};
-use protocol::FeatureLevel;
 use storage::log::Hold;
 use tokio::time::Instant;
 
@@ -104,7 +103,6 @@ pub fn check_settings(
     if settings(config, image, topic).is_some_and(|before| (&before.name, before.mode()) == (name, mode)) {
         return Ok(());
     }
-    check_level(image, FeatureLevel::TABLES).map_err(refusal)?;
     Err(refusal(match image.table(name) {
         _ if !may_be_tiered(topic) => {
             format!("Topic {topic} holds the brokers' own state, and cannot have a table.")
@@ -120,14 +118,7 @@ pub fn check_settings(
     }))
 }
 
-fn check_level(image: &MetadataImage, level: FeatureLevel) -> Result<(), String> {
-    image.check_brokers_have(level).map_err(|error| error.message.unwrap_or_default())
-}
-
 fn check_decodings(image: &MetadataImage, topic: &str, after: &TableSettings) -> Result<(), String> {
-    if [after.key, after.value].contains(&Decoding::Json) {
-        check_level(image, FeatureLevel::JSON_TABLES)?;
-    }
     let has_rows = |state: &TableState| {
         state.topic == topic && state.mode == after.mode() && !state.is_dropping && state.totals.files > 0
     };

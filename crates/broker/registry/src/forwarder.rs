@@ -3,11 +3,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use model::{BrokerEpoch, BrokerId, ErrorCode, LeaderEpoch, Offset};
-use network::peer::{PeerClient, PeerError, PeerPool};
+use model::{BrokerId, ErrorCode, LeaderEpoch, Offset};
+use network::peer::{PeerError, PeerPool};
 use node::Node;
 use node::topics::SCHEMAS;
-use parking_lot::Mutex;
 use protocol::schema_registry::{SchemaRegistryRequest, SchemaRegistryResponse, VERSION};
 use schema_store::{Error, Response};
 use tokio::sync::Semaphore;
@@ -29,8 +28,6 @@ pub(crate) struct Forwarder {
     leaders: PeerPool,
     /// One change is in flight at a time, as on the leader. So a broken connection leaves only one outcome open.
     turn: Semaphore,
-    /// The last broker that was seen to have the API.
-    capable: Mutex<Option<(BrokerId, BrokerEpoch)>>,
 }
 
 impl Forwarder {
@@ -40,7 +37,6 @@ impl Forwarder {
             follower: Arc::clone(follower),
             leaders: node.live.broker_pool("schema-registry-forwarder", REQUEST_TIMEOUT),
             turn: Semaphore::new(1),
-            capable: Mutex::default(),
         }
     }
 
@@ -53,7 +49,8 @@ impl Forwarder {
     ) -> Result<Written, Failure> {
         let prepared = async {
             let turn = self.turn.acquire().await;
-            self.client(leader).await.map(|client| (turn, client))
+            let client = self.leaders.broker(&self.node.image(), leader);
+            client.map(|client| (turn, client)).ok_or_else(Failure::no_leader)
         };
         let (_turn, client) = tokio::select! {
             biased;
@@ -72,24 +69,6 @@ impl Forwarder {
             },
             () = replaced => Err(unanswered(leader, &"it is no longer the leader")),
         }
-    }
-
-    /// Returns the leader's client, after checking that the request will not just make it close the connection.
-    async fn client(&self, leader: BrokerId) -> Result<Arc<PeerClient>, Failure> {
-        let image = self.node.image();
-        let client = self.leaders.broker(&image, leader).ok_or_else(Failure::no_leader)?;
-        let incarnation = image.broker(leader).map(|broker| (leader, broker.epoch));
-        if *self.capable.lock() == incarnation {
-            return Ok(client);
-        }
-        let level = node::feature_level::ask(&client).await.map_err(|error| not_sent(leader, &error))?;
-        if level < Some(protocol::FeatureLevel::SCHEMA_REGISTRY) {
-            return Err(Failure::Permanent(Error::forwarding_failed(format!(
-                "broker {leader}, the leader of {SCHEMAS}-0, runs a version without the schema registry: finish the upgrade"
-            ))));
-        }
-        *self.capable.lock() = incarnation;
-        Ok(client)
     }
 }
 

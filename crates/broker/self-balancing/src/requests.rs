@@ -12,8 +12,6 @@ use node::authorization::audit::{Change, Reason};
 use node::caller::{Caller, CallerAccess};
 use node::context::denial;
 use node::controller_channel::Requester;
-use node::feature_level::older_controller;
-use protocol::FeatureLevel;
 use protocol::balancing::{self, BalancingRequest, BalancingResponse, NO_THROTTLE, operation};
 use protocol::tags;
 use security::acl::{CLUSTER_NAME, Operation, ResourceType};
@@ -75,13 +73,7 @@ impl Balancing {
             host: caller.address,
             client_id: (&*caller.client_id).into(),
         };
-        let sent = self.node.controller_channel.send_balancing(&requester, FORWARD_TIMEOUT, request).await;
-        sent.map_err(|error| match self.node.controller.leader() {
-            Some((active, _)) if error.code == ErrorCode::InvalidRequest => {
-                older_controller(active, FeatureLevel::BALANCING)
-            }
-            _ => error,
-        })
+        self.node.controller_channel.send_balancing(&requester, FORWARD_TIMEOUT, request).await
     }
 
     async fn serve_here(
@@ -145,24 +137,21 @@ impl Balancing {
             .unwrap_or_else(|error| Err(ApiError::new(ErrorCode::UnknownServerError, error.to_string())))
     }
 
-    /// Refuses a change that is invalid, that an older voter would ignore, or that can never finish.
+    /// Refuses a change that is invalid, or that can never finish.
     async fn check(&self, change: NodeChange, ids: &BTreeSet<BrokerId>) -> Result<(), ApiError> {
         self.node.controller.change_nodes(change, ids, true).await?;
         let image = self.node.controller.image();
         let new: BTreeSet<BrokerId> = match change {
-            NodeChange::StartMaintenance => {
-                return self.node.check_voters_have(FeatureLevel::BALANCING).await;
-            }
             NodeChange::StartDecommission { .. } => {
                 ids.iter().copied().filter(|id| !image.is_leaving(*id)).collect()
             }
-            NodeChange::EndMaintenance | NodeChange::CancelDecommission => return Ok(()),
+            NodeChange::StartMaintenance | NodeChange::EndMaintenance | NodeChange::CancelDecommission => {
+                return Ok(());
+            }
         };
         if new.is_empty() {
             return Ok(());
         }
-        self.node.check_voters_have(FeatureLevel::BALANCING).await?;
-        let image = self.node.controller.image();
         file_work::run(move || feasibility::check(&image, &new)).await
     }
 

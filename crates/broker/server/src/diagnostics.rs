@@ -118,9 +118,6 @@ fn read_section(
         diagnosis::progress::SECTION => {
             charts::json(&applications::progress(&sources.groups, request, access, PAGE_ENTRIES_MAX))
         }
-        diagnosis::progress::LEGACY_SECTION => charts::json(
-            &applications::progress(&sources.groups, request, access, 10 * PAGE_ENTRIES_MAX).groups,
-        ),
         section @ (groups::INSPECTION_SECTION | groups::LAST_ERRORS_SECTION) => {
             require(access, Operation::ClusterAction, (ResourceType::Cluster, CLUSTER_NAME))?;
             let read =

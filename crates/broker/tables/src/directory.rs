@@ -11,7 +11,6 @@ use metadata::{ConfigResource, ConfigResourceKind, MetadataImage, TableState};
 use model::BrokerId;
 use node::table_topics;
 use parking_lot::Mutex;
-use protocol::FeatureLevel;
 use supervisor::spawn_restarting;
 use tokio::sync::Notify;
 
@@ -152,9 +151,7 @@ fn start(host: &Arc<Host>, name: String, topic: Arc<str>, is_active: bool) -> Ar
 
 pub(crate) fn owner_of(image: &MetadataImage, name: &str, state: Option<&TableState>) -> Option<BrokerId> {
     let local = state.and_then(|state| state.local_broker);
-    let able = image.brokers().filter(|it| {
-        it.is_active() && it.has_level(FeatureLevel::TABLES) && local.is_none_or(|id| id == it.id.0)
-    });
+    let able = image.brokers().filter(|it| it.is_active() && local.is_none_or(|id| id == it.id.0));
     able.map(|broker| broker.id).max_by_key(|id| {
         twox_hash::XxHash3_64::oneshot_with_seed(id.0.unsigned_abs().into(), name.as_bytes())
     })

@@ -129,7 +129,7 @@ impl Round<'_> {
         now < *self.cache.rewrite_at.get_or_insert(now + delay)
     }
 
-    /// Reads the extra column of all rows, because an earlier release, or an earlier type, may have left values there.
+    /// Reads the extra column of all rows, because format 8, or an earlier type, may have left values there.
     async fn search_misfits(&mut self, mut converted: Converted) -> Result<Converted, Fault> {
         let Some(mut search) = converted.change.misfit_search() else { return Ok(converted) };
         let table = self.table()?;

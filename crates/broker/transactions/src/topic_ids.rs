@@ -1,7 +1,7 @@
 //! Adds topic ids to WriteTxnMarkers and AddPartitionsToTxn between brokers.
 //!
 //! Both name topics only. A name can pass to another topic, and a coordinator and a partition's leader learn that at different times.
-//! A broker of an earlier release ignores the id and sends none, so only the name counts there.
+//! In a request without the id, as from Apache Kafka's tools, only the name counts.
 
 use model::{TopicPartition, Uuid};
 use protocol::UnknownTags;

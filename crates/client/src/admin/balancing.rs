@@ -41,7 +41,7 @@ pub enum NodeChange {
     CancelDecommission,
 }
 
-/// Returns the progress of everything that the controller is doing, or `None` if the cluster is Apache Kafka or an older Ottla.
+/// Returns the progress of everything that the controller is doing, or `None` if the cluster is Apache Kafka.
 ///
 /// # Errors
 /// The controller refuses or does not respond.

@@ -23,7 +23,7 @@ async fn call<T: DeserializeOwned>(
 /// Lists the roles and tenants that the caller may see.
 ///
 /// # Errors
-/// The cluster is unreachable, or is not Ottla 0.2 or later.
+/// The cluster is unreachable, or is not Ottla.
 pub async fn describe(cluster: &Cluster, request: &DescribeRequest) -> Result<Overview, ClientError> {
     call(cluster, operation::DESCRIBE, request).await
 }

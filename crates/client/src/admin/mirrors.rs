@@ -135,7 +135,7 @@ pub struct Verified {
 /// Describes one mirror, or all.
 ///
 /// # Errors
-/// There is no such mirror. The code is `UNSUPPORTED_VERSION` if the cluster is Apache Kafka or an older Ottla.
+/// There is no such mirror. The code is `UNSUPPORTED_VERSION` if the cluster is Apache Kafka.
 pub async fn describe(cluster: &Cluster, name: Option<&str>) -> Result<Vec<MirrorReport>, ClientError> {
     call(cluster, Target::Any, operation::DESCRIBE, &name).await
 }

@@ -96,7 +96,7 @@ pub fn first_unfinished(partition: &DescribeShareGroupOffsetsResponsePartition) 
 /// Calls an operation on a partition's failed jobs at its leader, and retries during a failover. See [`protocol::queues::operation`].
 ///
 /// # Errors
-/// The leader refuses, or is unavailable. Apache Kafka and a cluster with older brokers return `UNSUPPORTED_VERSION`.
+/// The leader refuses, or is unavailable. Apache Kafka and a cluster with a broker of release 0.5 return `UNSUPPORTED_VERSION`.
 pub async fn call_leader<T: DeserializeOwned>(
     cluster: &Cluster,
     (topic, partition): (&str, i32),

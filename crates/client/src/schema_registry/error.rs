@@ -9,7 +9,7 @@ use crate::ClientError;
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum RegistryError {
-    /// No URL is configured, and the broker has no registry: it is Apache Kafka or an older Ottla, or its registry is
+    /// No URL is configured, and the broker has no registry: it is not Ottla, or its registry is
     /// turned off.
     #[error("{0}; set schema.registry.url to the URL of your registry")]
     Absent(String),

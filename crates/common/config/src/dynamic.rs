@@ -132,7 +132,7 @@ pub(super) fn is_valid_time(name: &str, time: i64) -> bool {
 mod tests {
     use super::*;
 
-    /// Earlier releases accepted this value and deleted every record.
+    /// Metadata from before format 3 can have this value, which deleted every record.
     #[test]
     fn zero_retention_in_metadata_is_ignored() {
         let config = Config::from_pairs(&[("log.retention.ms", "5")]).unwrap();

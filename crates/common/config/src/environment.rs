@@ -199,7 +199,7 @@ mod tests {
         assert_eq!(apache_rule("A__B___C"), "a_b-c");
     }
 
-    /// `tests/operations/config_rules.rs` checks the table against Kafka's `KafkaDockerWrapper`.
+    /// `tests/subjects/operations/config_rules.rs` checks the table against Kafka's `KafkaDockerWrapper`.
     #[test]
     fn values_in_a_container_are_those_of_kafkas_image() {
         let decode = |text: &str| {

@@ -1,5 +1,5 @@
 //! Tests against `kafka_rules.tsv`, which records whether Apache Kafka accepts given settings.
-//! `tests/operations/config_rules.rs` checks that file against Kafka itself.
+//! `tests/subjects/operations/config_rules.rs` checks that file against Kafka itself.
 //!
 //! Each line has a kind (`start`, `topic`, or `broker` and `default` for dynamic changes), the settings,
 //! `=>`, and either `ok`, or `no` and Kafka's message.
@@ -45,7 +45,7 @@ const DIFFERENT: &[(&str, &[&str])] = &[
         "Quotas are computed without Java classes; a warning says so.",
         &["start\tclient.quota.callback.class=x"],
     ),
-    ("Files of older releases have it, and node.id counts.", &["start\tbroker.id=-1"]),
+    ("Files from before KRaft have it, and node.id counts.", &["start\tbroker.id=-1"]),
     ("A node that is alone needs no voters.", &["start\tcontroller.quorum.voters="]),
     (
         "The first listener with the right protocol will do.",

@@ -89,7 +89,8 @@ pub struct TopicUse {
     /// Seconds since it last fetched records. `None` if it has fetched none.
     #[serde(rename = "advanced_s_ago")]
     pub read_s_ago: Option<u32>,
-    /// Always false. The tools of release 0.4 need the field.
+    /// Always false. Release 0.5 needs the field.
+    #[serde(default)]
     pub has_unfetched: bool,
 }
 

@@ -26,8 +26,6 @@ pub use sample::{ExpectedDelay, GroupSample, Inspection, Member, PartitionSample
 /// The Diagnostics section, whose body is a [`Page`]. With names, it has those groups in that order. Without, it has the groups that
 /// have members or are [notable](Partition::is_notable), the worst first, each with only the topics in which a partition is notable.
 pub const SECTION: &str = "groups";
-/// The section of release 0.4. Its body is the list of groups of one large page.
-pub const LEGACY_SECTION: &str = "progress";
 
 const MINUTE_MS: i64 = 60_000;
 const HOUR_MS: i64 = 60 * MINUTE_MS;

@@ -18,7 +18,7 @@ pub struct Resources {
     pub connections: ConnectionUse,
     /// Each TLS listener, with its certificate's expiry in Unix seconds.
     pub certificates: Vec<(String, i64)>,
-    /// The start of each of those certificates' validity. Release 0.4 does not report it.
+    /// The start of each of those certificates' validity.
     pub certificate_starts: Vec<i64>,
     /// Some of the topics whose replication this broker throttles, although none of their partitions is moving.
     pub throttled_topics: Vec<String>,

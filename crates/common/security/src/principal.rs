@@ -20,7 +20,7 @@ pub struct Principal {
     /// tokens. Ignored in comparisons.
     pub token_authenticated: bool,
     /// Whether the client authenticated with a SCRAM password, so that its delegation tokens end with that user. `None` if the
-    /// information comes from an older release. Ignored in comparisons.
+    /// information comes from release 0.5. Ignored in comparisons.
     pub scram_authenticated: Option<bool>,
     /// The groups that the client's token lists, sorted. Ignored in comparisons, so equal principals can have different permissions.
     pub groups: Arc<[Principal]>,

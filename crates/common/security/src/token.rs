@@ -95,8 +95,6 @@ pub enum TokenFault {
     TooManyGroups,
     #[error("the provider has replaced its groups with a reference, as it does for a user with too many")]
     GroupsElsewhere,
-    #[error("it has groups, but a broker of the cluster runs a release that would ignore them")]
-    GroupsUnsupported,
     #[error("its user has the name of a local user; set ottla.oauth.name.prefix to tell the two apart")]
     LocalUser,
 }

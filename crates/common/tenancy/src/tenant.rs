@@ -21,7 +21,7 @@ pub struct Tenant {
     /// The start of the names of its topics, groups and transactional ids.
     pub prefix: String,
     /// Principals, such as `Role:payments`. One that lacks any of its [ACLs](Self::acls_of) is no owner, although the stored tenant can
-    /// list it: release 0.2 leaves it there, and a mirror copies the tenant and the ACLs separately.
+    /// list it: format 5 left it there, and a mirror copies the tenant and the ACLs separately.
     pub owners: BTreeSet<String>,
     pub contact: String,
     /// The text of each [`Rule`](crate::Rule), without units.

@@ -86,7 +86,7 @@ impl QuorumView {
         promoted.map(VoterChange::Promote).or_else(|| removed().map(VoterChange::Remove))
     }
 
-    /// A voter that reports no list, as earlier releases do, has no veto here.
+    /// A voter that has reported no list has no veto here.
     fn may_promote(&self, id: BrokerId) -> bool {
         let is_listed = self.lists.values().flatten().all(|list| list.contains(&id));
         is_listed && (!self.is_dynamic || self.voters.contains(&id))

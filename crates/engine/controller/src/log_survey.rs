@@ -97,7 +97,6 @@ struct Candidate {
     broker: (BrokerId, BrokerEpoch),
     asked_at: Monotonic,
     position: Option<Position>,
-    /// Earlier releases do not report it.
     log_start: Option<i64>,
     remote_end: RemoteEnd,
 }

@@ -3,7 +3,7 @@
 //! Tools that manage topics from a file remove every setting that DescribeConfigs reports as the topic's own and that is not in the
 //! file. So whatever Ottla derives, such as a tenant's default, goes into an *inherited layer*, which a removal leaves alone.
 //!
-//! The effective value is always stored under its own key, so logs, earlier releases and Apache Kafka need not know about layers. Two
+//! The effective value is always stored under its own key, so logs, release 0.5 and Apache Kafka need not know about layers. Two
 //! *marks* beside it, which no client can read or change, say where it comes from:
 //!
 //! ```text
@@ -11,7 +11,7 @@
 //! ottla.named.KEY       a user has named the effective value
 //! ```
 //!
-//! An earlier release changes a value without its marks. So a mark counts only while the key is set, and a value that differs from the
+//! Release 0.5 changes a value without its marks. So a mark counts only while the key is set, and a value that differs from the
 //! inherited one is the topic's own.
 
 use metadata::{ConfigImage, ConfigResource, MetadataImage};

@@ -6,7 +6,7 @@ pub struct MetadataVersion {
     pub level: i16,
     /// The release and its revision, such as `4.4-IV2`.
     pub name: &'static str,
-    /// Whether this level introduced records that older releases cannot read.
+    /// Whether this level introduced records that nodes of a lower level cannot read.
     changes_records: bool,
 }
 

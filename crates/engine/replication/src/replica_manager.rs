@@ -442,7 +442,7 @@ impl LogOwners for ReplicaManager {
 }
 
 fn redundancy(partition: &PartitionImage, me: BrokerId) -> Redundancy {
-    // A controller of an earlier release ends the eligibility of a short log only when that reports its directory again.
+    // Metadata from before format 6 keeps a short log eligible until that reports its directory again.
     let is_known_short = partition.directory(me) == Some(INCOMPLETE_DIR) && !partition.isr.contains(&me);
     let is_counted_on = partition.is_electable(me) && !(is_known_short && partition.leader.is_some());
     let is_unclean_leader =

@@ -18,7 +18,7 @@ pub(crate) struct Summary {
     pub(crate) topic_id: Uuid,
     /// See [`GapLimits`]. Each limit is durable before a gap below it is.
     pub(crate) contiguous_from: Offset,
-    /// `None` if an earlier release wrote the summary.
+    /// `None` in format 5.
     pub(crate) segments_adjoin_from: Option<Offset>,
     /// `None` if the log has no durable records, or a transaction index could not be read.
     pub(crate) digest: Option<Digest>,
@@ -33,7 +33,7 @@ impl Summary {
         }
     }
 
-    /// Parses the words that [`fmt::Display`] writes. Earlier releases wrote fewer of them.
+    /// Parses the words that [`fmt::Display`] writes. Format 5 has fewer of them.
     pub(crate) fn parse(words: &[&str]) -> Option<Self> {
         let offset = |index: usize| words.get(index)?.parse().ok().map(Offset);
         let digest =

@@ -135,7 +135,7 @@ impl Columns {
         bindings
     }
 
-    /// Renames the columns to which an older release gave the name of a partition field.
+    /// Renames the columns to which format 4 gave the name of a partition field.
     pub(crate) fn rename_partition_namesakes(&mut self) {
         let mut names: HashSet<String> =
             self.schema.fields.iter().map(|field| field.name.to_lowercase()).collect();

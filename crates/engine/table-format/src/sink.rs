@@ -17,7 +17,7 @@ use crate::bounds::Metrics;
 use crate::index::{KeyIndex, Location};
 use crate::manifest::{Content, DataFile, FileInfo};
 use crate::partition::Partition;
-use crate::rows::{Column, Rows, Values, field_id};
+use crate::rows::{Column, Rows, Values};
 
 /// A file is closed once it has this size.
 pub(crate) const FILE_BYTES: u64 = 128 << 20;
@@ -164,10 +164,7 @@ impl Sink {
             return Ok((Arc::clone(&open.info.url), open.info.rows));
         }
         self.close()?;
-        let url: Arc<str> = self
-            .attempt
-            .url(DATA, &format!("{:05}-{:016x}.parquet", self.files.len(), fingerprint(schema)))
-            .into();
+        let url: Arc<str> = self.attempt.url(DATA, &format!("{:05}.parquet", self.files.len())).into();
         let properties = WriterProperties::builder()
             .set_compression(Compression::ZSTD(ZstdLevel::default()))
             .set_statistics_enabled(EnabledStatistics::Chunk)
@@ -234,15 +231,6 @@ impl Sink {
         self.files.push(DataFile::new(info, &metrics.into_iter().flatten().collect::<Vec<_>>(), &offsets));
         Ok(())
     }
-}
-
-/// Identifies a file's columns. It is part of the file's name, because release 0.4 merges only files that have the same.
-fn fingerprint(schema: &SchemaDescriptor) -> u64 {
-    let columns = schema
-        .columns()
-        .iter()
-        .map(|it| (field_id(it), it.path().string(), it.physical_type(), it.type_precision()));
-    twox_hash::XxHash3_64::oneshot(format!("{:?}", columns.collect::<Vec<_>>()).as_bytes())
 }
 
 fn write_column(writer: &mut ColumnWriter<'_>, column: Column) -> Result<usize, ParquetError> {

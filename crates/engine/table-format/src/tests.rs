@@ -1,4 +1,4 @@
-//! A table in memory, through its whole life. `tests/tables` reads real tables with other engines.
+//! A table in memory, through its whole life. `tests/subjects/tables` reads real tables with other engines.
 
 mod changes;
 mod columns;

@@ -152,7 +152,7 @@ pub(crate) fn strikes_from_env() -> Strikes {
     std::env::var(STRIKES).map_or(Strikes::ALL, |text| Strikes(parse(text)))
 }
 
-/// Returns the environment variables that change a seed's run. `BUGS` names those that `tests/bugs/switches.py` has put behind switches.
+/// Returns the environment variables that change a seed's run. `BUGS` names those that `tests/checks/bugs/switches.py` has put behind switches.
 fn switches(scenario: Scenario) -> impl Iterator<Item = (&'static str, String)> {
     let bugs = std::env::var("BUGS").ok().map(|bugs| ("BUGS", bugs));
     bugs.into_iter().chain(scenario.name().map(|name| (SCENARIO, name.to_owned())))

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 /// The time between two scrapes, and between two evaluations of the rules.
 pub const INTERVAL: Duration = Duration::from_secs(30);
-/// The alerts about real disks, descriptors, certificates, service discovery and credentials, which `tests/operations/metrics` proves. The simulation
+/// The alerts about real disks, descriptors, certificates, service discovery and credentials, which `tests/subjects/operations/metrics` proves. The simulation
 /// proves all others.
 pub const OF_REAL_PROCESSES: [&str; 5] = [
     "KafkaDiskFillsUp",

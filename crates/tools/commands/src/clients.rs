@@ -70,7 +70,7 @@ async fn list(session: &Session, order: Order) -> Result<Outcome, Failure> {
             "UNSUPPORTED_VERSION",
             format!("{lacking} of {} brokers keep no table of clients", ids.len()),
         );
-        outcome = outcome.failed(failure.with_hint("this needs Ottla 0.4 or later"));
+        outcome = outcome.failed(failure.with_hint("this needs Ottla"));
     }
     Ok(reports.errors.into_iter().map(|(_, error)| error).fold(outcome, Outcome::failed))
 }

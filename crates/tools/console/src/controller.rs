@@ -19,7 +19,7 @@ pub(crate) async fn from_controller<T>(
     Ok(timeout(BROKER_TIMEOUT, request).await.map_err(silent)??)
 }
 
-/// Returns the progress of maintenance, decommissions and moves, or `None` if the controller runs an older release.
+/// Returns the progress of maintenance, decommissions and moves, or `None` if the controller does not serve them.
 pub(crate) async fn balancing_report(user: &User) -> Result<Option<BalancingResponse>, Failure> {
     from_controller(balancing::describe(&user.controllers)).await
 }

@@ -7,7 +7,7 @@
 //!                                                           throwable.rs, console.rs: Java-compatible output
 //! ```
 //!
-//! Each tool has its own file or folder. The output of Java's tools is recorded in `tests/tools/kafka_tools/expected`,
+//! Each tool has its own file or folder. The output of Java's tools is recorded in `tests/subjects/tools/kafka_tools/expected`,
 //! and tests compare against it.
 
 mod acls;

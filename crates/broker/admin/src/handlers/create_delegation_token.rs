@@ -79,7 +79,7 @@ fn check(context: &RequestContext, wanted: &NewDelegationToken) -> Result<(), Ap
     Ok(())
 }
 
-/// A token for another user lacks the client's groups, and so does any token on a node of release 0.2, during an upgrade or after a rollback.
+/// A token for another user lacks the client's groups.
 fn would_escape_a_deny(context: &RequestContext) -> bool {
     let (client, image) = (&context.principal, context.node.image());
     let is_bound = context.authorization.as_ref().is_some_and(|it| !it.authorizer.is_super_user(client));

@@ -10,11 +10,10 @@ use network::file_work;
 use node::authorization::audit;
 use node::caller::{Caller, CallerAccess};
 use node::context::{RequestContext, denial};
-use node::feature_level::older_controller;
 use node::json_calls::{decode, encode, unknown_operation};
 use node::responses::response_budget::ResponseBudget;
+use protocol::JsonRequest as _;
 use protocol::governance::{GovernanceRequest, GovernanceResponse, VERSION, operation};
-use protocol::{FeatureLevel, JsonRequest as _};
 use security::acl::{CLUSTER_NAME, Operation, ResourceType};
 use supervisor::Task;
 use tenancy::api::{Change, ChangeRequest};
@@ -77,16 +76,10 @@ async fn serve(context: RequestContext, request: GovernanceRequest) -> Result<By
 }
 
 async fn forward(context: &RequestContext, request: &GovernanceRequest) -> Result<Bytes, ApiError> {
-    let node = &context.node;
-    match node.controller_channel.send_for(&context.requester(), FORWARD_TIMEOUT, VERSION, request).await {
-        Ok(response) => GovernanceRequest::result(response),
-        Err(error) => Err(match node.controller.leader() {
-            Some((active, _)) if error.code == ErrorCode::InvalidRequest => {
-                older_controller(active, FeatureLevel::GOVERNANCE)
-            }
-            _ => error,
-        }),
-    }
+    let channel = &context.node.controller_channel;
+    GovernanceRequest::result(
+        channel.send_for(&context.requester(), FORWARD_TIMEOUT, VERSION, request).await?,
+    )
 }
 
 async fn change(context: RequestContext, request: ChangeRequest) -> Result<Bytes, ApiError> {
@@ -97,7 +90,7 @@ async fn change(context: RequestContext, request: ChangeRequest) -> Result<Bytes
         if !is_allowed {
             return Err(denial(ResourceType::Cluster));
         }
-        check(&context, &request.change).await?;
+        check(&context, &request.change)?;
         node.controller.change_governance(&request.change, request.is_dry_run).await
     };
     let changed = changed.await;
@@ -124,18 +117,16 @@ async fn change(context: RequestContext, request: ChangeRequest) -> Result<Bytes
 }
 
 /// Refuses what would have no effect. Removals are always possible.
-async fn check(context: &RequestContext, change: &Change) -> Result<(), ApiError> {
+fn check(context: &RequestContext, change: &Change) -> Result<(), ApiError> {
     let needs_authorizer = match change {
         Change::AddMembers { .. } => true,
         Change::CreateTenant(tenant) => !tenant.owners.is_empty(),
         Change::SetTenant(change) => !change.added_owners.is_empty(),
-        Change::RemoveMembers { .. } | Change::DeleteRole { .. } | Change::DeleteTenant { .. } => {
-            return Ok(());
-        }
+        Change::RemoveMembers { .. } | Change::DeleteRole { .. } | Change::DeleteTenant { .. } => false,
     };
     if needs_authorizer && context.node.authorization.is_none() {
         let message = "Roles and owners need ACLs, which are disabled. Set authorizer.class.name.";
         return Err(ApiError::new(ErrorCode::SecurityDisabled, message));
     }
-    context.node.check_voters_have(FeatureLevel::GOVERNANCE).await
+    Ok(())
 }

@@ -92,10 +92,8 @@ pub(super) struct PeerEndpoint {
     live: Arc<LiveConfigs>,
     health: Arc<LinkHealth>,
     client: Option<Arc<PeerClient>>,
-    /// Whether the leader of this session takes reports. Older versions do not.
+    /// Whether the leader of this session takes reports, which can also end the wait of a fetch.
     takes_reports: bool,
-    /// Whether a report can end the wait of a fetch in this session. Older leaders do not support that.
-    can_end_wait: bool,
     /// Whether the leader's last response had no session.
     is_sessionless: bool,
     /// Duration of the last fetch, whether or not it succeeded.
@@ -169,7 +167,6 @@ impl PeerEndpoint {
             health,
             client: None,
             takes_reports: false,
-            can_end_wait: false,
             is_sessionless: false,
             last_duration: Duration::ZERO,
             session_id: 0,
@@ -280,7 +277,6 @@ impl PeerEndpoint {
 
     fn note_session(&mut self, response: &FetchResponse) {
         self.takes_reports = response.session_id != 0 && response.unknown_tags.has(tags::DURABLE_ENDS);
-        self.can_end_wait = self.takes_reports && response.unknown_tags.has(tags::END_WAIT);
         self.is_sessionless = response.session_id == 0;
         if self.is_sessionless {
             (self.session_id, self.session_epoch) = (0, INITIAL_EPOCH);
@@ -299,7 +295,7 @@ impl PeerEndpoint {
         interrupted: impl Future<Output = ()>,
     ) -> Result<Option<FetchResponse>, EndpointError> {
         let reporter =
-            self.client.clone().filter(|_| self.can_end_wait).map(|it| Reporter(it, self.sender()));
+            self.client.clone().filter(|_| self.takes_reports).map(|it| Reporter(it, self.sender()));
         let abandoned = async move {
             interrupted.await;
             if let Some(reporter) = reporter {
@@ -364,7 +360,7 @@ impl PeerEndpoint {
         }
         self.pipeline.clear();
         self.requested.clear();
-        (self.takes_reports, self.can_end_wait) = (false, false);
+        self.takes_reports = false;
         // The old session is closed with the next request.
         self.session_epoch = INITIAL_EPOCH;
     }

@@ -148,7 +148,6 @@ impl CopyFinder {
         let client = self.replicas.broker(&image, id).ok_or(Miss::Unreachable)?;
         let wanted = Position::at(offset).fetch_partition(log.partition().partition, LeaderEpoch::NONE);
         let mut request = fetch_request(topic, vec![wanted]);
-        // An older broker ignores the tag, and serves the request as a consumer's.
         request.unknown_tags.mark(tags::COPY);
         let response = client.send(FETCH_VERSION, &request).await.map_err(|_| Miss::Unreachable)?;
         let data = response.responses.into_iter().flat_map(|topic| topic.partitions).next();

@@ -2,7 +2,7 @@ use metadata::{MetadataRecord, StopPoint};
 use model::Offset;
 use protocol::records::metadata::partition_change_record::PartitionChangeRecord;
 use protocol::records::metadata::partition_record::PartitionRecord;
-use protocol::records::metadata::register_broker_record::{BrokerFeature, RegisterBrokerRecord};
+use protocol::records::metadata::register_broker_record::RegisterBrokerRecord;
 use protocol::records::metadata::topic_record::TopicRecord;
 
 use super::*;
@@ -14,15 +14,7 @@ const TOPIC: Uuid = Uuid::from_u128(9 << 64);
 struct Cluster(MetadataImage);
 
 impl Cluster {
-    fn new(features: &[&str]) -> Self {
-        let features = features
-            .iter()
-            .map(|name| BrokerFeature {
-                name: (*name).into(),
-                max_supported_version: 1,
-                ..Default::default()
-            })
-            .collect();
+    fn new() -> Self {
         let partition = |partition_id| PartitionRecord {
             partition_id,
             topic_id: TOPIC,
@@ -35,7 +27,7 @@ impl Cluster {
         };
         let mut cluster = Self(MetadataImage::new("here"));
         cluster.apply(&[
-            RegisterBrokerRecord { broker_id: 1, fenced: false, features, ..Default::default() }.into(),
+            RegisterBrokerRecord { broker_id: 1, fenced: false, ..Default::default() }.into(),
             TopicRecord { name: "t".into(), topic_id: TOPIC, ..Default::default() }.into(),
             partition(0).into(),
             partition(1).into(),
@@ -46,7 +38,7 @@ impl Cluster {
 
     /// Returns a cluster in which `t` has become a topic of mirror `m`.
     fn with_topic(phase: MirrorPhase) -> Self {
-        let mut cluster = Self::new(&["ottla.mirroring"]);
+        let mut cluster = Self::new();
         cluster.update(create(phase)).unwrap();
         cluster
     }
@@ -103,11 +95,7 @@ fn mirroring() -> Cluster {
 }
 
 #[test]
-fn first_mirror_needs_current_brokers_and_moves_the_producer_ids_once() {
-    assert_eq!(
-        Cluster::new(&[]).update(create(MirrorPhase::Aligning)).unwrap_err().code,
-        ErrorCode::UnsupportedVersion
-    );
+fn first_mirror_moves_the_producer_ids_once() {
     let mut cluster = Cluster::with_topic(MirrorPhase::Aligning);
     let (before, topics) = (cluster.0.next_producer_id(), cluster.topics());
     let swap: ProducerIdSwap = cluster.0.mirror_value(MirrorKey::ProducerIds).unwrap();
@@ -190,7 +178,7 @@ fn failover_during_a_failback_marks_the_logs_that_were_never_aligned() {
 #[test]
 fn an_unaligned_stop_remembers_where_the_logs_parted() {
     let at = |offset| StopPoint { offset, stable_offset: offset, ..StopPoint::default() };
-    let (mut cluster, mut failback) = (Cluster::new(&["ottla.mirroring"]), create(MirrorPhase::Aligning));
+    let (mut cluster, mut failback) = (Cluster::new(), create(MirrorPhase::Aligning));
     let Change::Create { topics, .. } = &mut failback else { unreachable!() };
     topics[0].stops.insert(0, at(30));
     cluster.update(failback).unwrap();

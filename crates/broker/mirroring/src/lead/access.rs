@@ -187,16 +187,6 @@ impl Reading {
                     continue;
                 }
             };
-            // Without the members of a role, a deny for it would have no effect here.
-            if objects
-                .keys()
-                .any(|object| matches!(object, Object::RoleMember { .. } | Object::Tenant { .. }))
-                && let Err(error) = image.check_brokers_have(protocol::FeatureLevel::GOVERNANCE)
-            {
-                problems
-                    .push(format!("ACLs are not copied, because the source has roles or tenants: {error}"));
-                continue;
-            }
             let oversized = objects.extract_if(.., |object, _| object.key().len() > KEY_BYTES_MAX).count();
             problems.extend((oversized > 0).then(|| {
                 format!("{oversized} access rules or group settings have names of over {KEY_BYTES_MAX} bytes, and are not copied")
@@ -277,7 +267,7 @@ pub(super) async fn sync(running: &Running, definition: &Definition) -> Result<V
         reading.problems.extend(shortened(&omissions.lines(Omission::is_conflict, SUMMARY_NAMES_MAX)));
         let summary = shortened(&omissions.lines(|_| true, SUMMARY_NAMES_MAX));
         if summary != Checkpoint::of(&running.node().image(), &running.name).omissions {
-            // An older controller refuses it. The next sync tries again.
+            // After a failure, the next sync tries again.
             drop(running.update_as_lead(LeadChange::Omissions(summary)).await);
         }
     }
@@ -289,7 +279,7 @@ pub(super) async fn sync(running: &Running, definition: &Definition) -> Result<V
         local.difference(object, content).filter(|_| local.is_unmirrored(object, content))
     });
     running.report(UNMIRRORED_PART, Ok(unmirrored));
-    // An older controller refuses a whole change if it does not know one kind.
+    // A refused change then holds back only objects of its kind and the later ones.
     for of_kind in due.chunk_by(|a, b| a.0.kind() == b.0.kind()) {
         for changes in of_kind.chunks(OBJECTS_PER_CHANGE) {
             reading.problems.extend(running.update_as_lead(LeadChange::Objects(changes.to_vec())).await?);

@@ -99,7 +99,7 @@ impl Introducer for BrowserIntroducer {
         self.access.tickets.take(ticket);
     }
 
-    /// Brokers of an older release ignore tickets. They stay usable while the address decides nothing.
+    /// A broker that has not accepted the ticket stays usable while the address decides nothing.
     fn is_required(&self) -> bool {
         // The user's groups can have changed since the session began.
         let is_of_members = |acl: &Acl| acl.host.as_str() != WILDCARD && acl.principal.has_members();

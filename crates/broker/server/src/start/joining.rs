@@ -96,7 +96,7 @@ fn registration(config: &Config, listeners: &[BoundSocket], log_manager: &LogMan
         endpoints,
         features: [
             metadata::supported_features(config.feature_levels()),
-            metadata::level_features(),
+            vec![metadata::level_feature()],
             is_copy.then(metadata::copied_data_feature).into_iter().collect(),
         ]
         .concat(),

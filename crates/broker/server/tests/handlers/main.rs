@@ -1,7 +1,7 @@
 //! Handler tests. Each starts a node in this process and talks to it over the Kafka protocol.
 //!
 //! They cover what takes several requests or particular settings. The responses to single valid and invalid
-//! requests, in every version, are compared with Apache Kafka's in the repository's `tests/compare`.
+//! requests, in every version, are compared with Apache Kafka's in the repository's `tests/comparison/compare`.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic)]
 #![allow(clippy::disallowed_methods, reason = "tests may spawn without a supervisor")]
 

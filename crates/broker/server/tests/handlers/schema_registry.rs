@@ -11,7 +11,7 @@ use protocol::messages::leave_group::{LeaveGroupRequest, MemberIdentity};
 use protocol::messages::metadata::MetadataRequest;
 use protocol::messages::produce::ProduceRequest;
 use protocol::schema_registry::{
-    ForwardedUser, SCHEMA_REGISTRY_API_KEY, SchemaRegistryRequest, Support, VERSION, ask_for_support,
+    ForwardedUser, SCHEMA_REGISTRY_API_KEY, SchemaRegistryRequest, Support, VERSION,
 };
 use serde_json::{Value, json};
 use testkit::requests::{self, ConfigResource};
@@ -91,7 +91,7 @@ fn support(client: &mut Client) -> Support {
         client_software_version: "1".into(),
         ..Default::default()
     };
-    ask_for_support(&mut request);
+    protocol::FeatureLevel::ask(&mut request);
     Support::of(&client.ok(&request))
 }
 

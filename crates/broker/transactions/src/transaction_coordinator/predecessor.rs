@@ -116,7 +116,7 @@ mod tests {
     async fn retries_follow_the_completion_once_and_otherwise_the_backoff() {
         let ms = Duration::from_millis;
         let predecessors = Predecessors { completed: Vec::new(), backoff: ms(20), wait_max: ms(50) };
-        // The coordinator reports the completion, is of an earlier release, or hangs.
+        // The coordinator reports the completion, reports none, or hangs.
         for (delay_ms, is_complete, expected) in [
             (3, true, vec![0, 3, 23, 43, 50]),
             (1, false, vec![0, 20, 40, 50]),

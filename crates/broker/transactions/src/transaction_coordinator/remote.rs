@@ -119,7 +119,6 @@ impl Remote {
     }
 }
 
-/// A coordinator of an earlier release verifies an empty list of partitions instead, and so reports no completion.
 async fn await_completions(client: Arc<PeerClient>, batch: Vec<(Str, Instant)>) -> Vec<bool> {
     let now = Instant::now();
     // Callers leave at their deadlines, so their entries would pile up behind a connection that hangs.

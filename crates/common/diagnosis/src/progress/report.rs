@@ -1,4 +1,4 @@
-//! A coordinator's report about its groups. Fields that release 0.4 lacks have defaults.
+//! A coordinator's report about its groups. Fields that release 0.5 lacks have defaults.
 
 use std::cmp::Reverse;
 
@@ -120,7 +120,7 @@ pub struct Group {
     pub has_hidden_topics: bool,
     /// The worst first.
     pub partitions: Vec<Partition>,
-    /// `None` from release 0.4.
+    /// `None` where only the states are wanted.
     pub timeline: Option<Timeline>,
 }
 

@@ -1,5 +1,5 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- The class path of Oracle.java, here and in tests/rest. -->
+<!-- The class path of Oracle.java, here and in tests/subjects/rest. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>ottla.oracle</groupId>

@@ -151,7 +151,7 @@ impl SaslExchange<'_> {
         let is_accepted = response.unknown_tags.has(tags::TICKET);
         if !is_accepted && introducer.is_required() {
             return Err(io::Error::other(
-                "the broker did not accept your address, on which your permissions depend; upgrade it, or check \
+                "the broker did not accept your address, on which your permissions depend; check \
                  that it can reach the console's broker",
             ));
         }

@@ -1,7 +1,7 @@
 //! Turns the automatic `min.insync.replicas` on and off.
 //!
 //! The controller takes a replica that leaves an ISR below the minimum for complete, so its minimum must never exceed the leader's. A
-//! leader of an earlier release knows only the stored value. The mode is therefore part of the metadata, and the controller also
+//! leader of release 0.5 knows only the stored value. The mode is therefore part of the metadata, and the controller also
 //! disregards it while such a broker is registered.
 
 use metadata::{BrokerImage, ConfigImage, ConfigResource, MetadataImage, MinIsr, MinIsrMode};

@@ -6,7 +6,6 @@ use metadata::{
     ConfigImage, ConfigResource, MetadataImage, MetadataRecord, acl_record, member_record, tenant_record,
 };
 use model::{ApiError, ErrorCode};
-use protocol::FeatureLevel;
 use protocol::records::metadata::remove_access_control_entry_record::RemoveAccessControlEntryRecord;
 use security::Principal;
 use security::acl::Acl;
@@ -125,14 +124,11 @@ pub(super) fn set_members(
             _ => records.push(member_record(name, &member, is_member)),
         }
     }
-    if is_member {
-        image.check_brokers_have(FeatureLevel::GOVERNANCE)?;
-        if roles.count() + records.len() > MEMBERSHIPS_MAX {
-            let message = format!(
-                "a cluster may have {MEMBERSHIPS_MAX} role memberships; add groups instead of single users"
-            );
-            return Err(ApiError::new(ErrorCode::PolicyViolation, message));
-        }
+    if is_member && roles.count() + records.len() > MEMBERSHIPS_MAX {
+        let message = format!(
+            "a cluster may have {MEMBERSHIPS_MAX} role memberships; add groups instead of single users"
+        );
+        return Err(ApiError::new(ErrorCode::PolicyViolation, message));
     }
     Ok(records)
 }
@@ -169,7 +165,6 @@ pub(super) fn store_tenant(
     tenant: Option<&Tenant>,
 ) -> Records {
     if let Some(tenant) = tenant {
-        image.check_brokers_have(FeatureLevel::GOVERNANCE)?;
         check_tenant(image, rules, tenant).map_err(invalid)?;
     }
     Ok(vec![tenant_record(name, tenant)])

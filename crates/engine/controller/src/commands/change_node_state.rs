@@ -196,8 +196,8 @@ pub(crate) fn forget_decommission(image: &MetadataImage, id: BrokerId) -> Decisi
     Decision { records: is_removed.then(|| node_state_record(id, None)).into_iter().collect(), answer: () }
 }
 
-/// Drops the states that no longer describe their nodes, and returns those nodes. An older controller leaves them behind, and so does a
-/// failover right after a voter was added. They would otherwise apply again, to a broker that is in normal service.
+/// Drops the states that no longer describe their nodes, and returns those nodes. A failover right after a voter was added
+/// leaves them behind. They would otherwise apply again, to a broker that is in normal service.
 pub(crate) fn drop_obsolete(image: &MetadataImage, voters: &[Voter]) -> Decision<Vec<BrokerId>> {
     let is_obsolete = |(id, state): &(BrokerId, &NodeState)| match state {
         NodeState::Maintenance { .. } => image.broker(*id).is_none(),

@@ -79,8 +79,7 @@ fn rate(image: &MetadataImage, removing: &[BrokerId], default_rate: i64) -> i64 
 /// Abandons the controller's moves that cannot finish, and returns their number. `lost` are the brokers that have been down for too
 /// long to wait for.
 ///
-/// Also applies a changed throttle to the running moves, and takes away any leadership that an older controller has given to a broker
-/// in maintenance.
+/// Also applies a changed throttle to the running moves, and takes away any leadership that a broker in maintenance still has.
 pub(crate) fn supervise(
     image: &MetadataImage,
     rules: &dyn ConfigRules,

@@ -164,12 +164,6 @@ fn check(image: &MetadataImage, broker: &BrokerRegistration) -> Result<(), ApiEr
             return Err(ApiError::new(ErrorCode::InvalidRegistration, message));
         }
     }
-    let in_use = image.level_in_use();
-    if metadata::level_of(&broker.features) < in_use {
-        let message =
-            format!("The cluster uses {in_use}, which this release of Ottla lacks. Upgrade the broker.");
-        return Err(ApiError::new(ErrorCode::UnsupportedVersion, message));
-    }
     for (name, level) in image.features() {
         let range = broker.features.iter().find(|range| *range.name == *name);
         let (min, max) =

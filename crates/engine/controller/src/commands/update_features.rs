@@ -58,7 +58,7 @@ pub(crate) struct LocalController<'a> {
     pub(crate) others: &'a [(BrokerId, Option<Vec<FeatureRange>>)],
 }
 
-/// The highest final levels of release 0.2, the oldest that can share a cluster with this one. They need no controller's report.
+/// The highest final levels of release 0.5, the oldest that can share a cluster with this one. They need no controller's report.
 const LEVELS_OF_EVERY_NODE: [(&str, i16); 7] = [
     (METADATA_VERSION, 33),
     (KRAFT_VERSION, 1),

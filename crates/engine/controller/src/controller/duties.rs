@@ -117,7 +117,7 @@ impl Controller {
                 "min.insync.replicas is not set, so partitions with three or more replicas now need two in sync"
             ),
             Ok(Some(_)) => tracing::info!(
-                "min.insync.replicas no longer depends on the number of replicas: it is set, or a broker runs an earlier release"
+                "min.insync.replicas no longer depends on the number of replicas: it is set, or a broker runs release 0.5"
             ),
             Ok(None) => {}
             Err(error) if error.code == ErrorCode::NotController => {}

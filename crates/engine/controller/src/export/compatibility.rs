@@ -10,7 +10,7 @@ use crate::adoption::REMOTE_STORAGE;
 /// Major and minor number of a Kafka release.
 type Release = (u8, u8);
 
-/// Earlier releases cannot read the `quorum-state` that the export writes.
+/// Kafka before 3.9 cannot read the `quorum-state` that the export writes.
 const OLDEST: Release = (3, 9);
 /// Kafka 3.9 does not know the resource type of group settings.
 const GROUP_CONFIGS_SINCE: Release = (4, 0);

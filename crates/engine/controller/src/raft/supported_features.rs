@@ -3,7 +3,7 @@
 use std::fmt::Write as _;
 
 use futures_util::future::join_all;
-use metadata::{FeatureRange, level_features, supported_features};
+use metadata::{FeatureRange, supported_features};
 use model::BrokerId;
 use protocol::{UnknownTags, tags};
 
@@ -14,7 +14,7 @@ impl RaftNode {
     /// Adds this node's levels to the tags of a `HelloAnswer`.
     pub(super) fn report_features(&self, tags: &mut UnknownTags) {
         let mut text = String::new();
-        for range in supported_features(self.feature_levels).into_iter().chain(level_features()) {
+        for range in supported_features(self.feature_levels) {
             // Writing to a String cannot fail.
             let _ = writeln!(
                 text,
@@ -26,7 +26,7 @@ impl RaftNode {
     }
 
     /// Asks the other voters and the running learners for their levels, except the nodes that `is_known`. `None` stands for a controller
-    /// that does not respond, or whose release does not report them.
+    /// that does not respond.
     pub(crate) async fn features_of_others(
         &self,
         is_known: impl Fn(BrokerId) -> bool,

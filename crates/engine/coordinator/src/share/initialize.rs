@@ -23,7 +23,7 @@ impl ShareShard {
             return Effect::Reply(ticket, ShareResponse::Done(Err(error)));
         }
         // A late duplicate would erase the members' progress, and the leader could then skip to the log's end
-        // (KAFKA-21516). An explicit offset still applies, because older releases alter offsets within one epoch.
+        // (KAFKA-21516). An explicit offset still applies, because release 0.5 alters offsets within one epoch.
         let is_repeated =
             self.partitions.get(key).is_some_and(|known| known.state.state_epoch == state_epoch);
         if is_repeated && start_offset.is_none() {

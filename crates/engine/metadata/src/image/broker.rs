@@ -27,9 +27,9 @@ pub struct BrokerImage {
     pub cordoned_log_dirs: Option<Vec<Uuid>>,
     /// Directories whose disk is full or read-only. A broker that is alone in its cluster does not report them.
     pub full_log_dirs: Vec<Uuid>,
-    /// The static `log.flush.interval.messages` of the registered process. `None` for Apache Kafka and older releases.
+    /// The static `log.flush.interval.messages` of the registered process. `None` for Apache Kafka, and before format 5.
     pub flush_messages: Option<i64>,
-    /// The static values of the settings that topics inherit, by the broker's keys. Empty for Apache Kafka and older releases.
+    /// The static values of the settings that topics inherit, by the broker's keys. Empty for Apache Kafka, and before format 6.
     pub topic_defaults: ConfigImage,
 }
 

@@ -1,6 +1,6 @@
 //! Defaults that all nodes of a cluster must agree on, although they depend on the cluster's history.
 //!
-//! They are settings of a broker resource that no request can name, and that earlier releases preserve and ignore.
+//! They are settings of a broker resource that no request can name, so a release that does not know one preserves and ignores it.
 
 use config_resource::{ConfigImage, ConfigResource, ConfigResourceKind};
 use log_config::MinIsr;
@@ -16,7 +16,7 @@ const MIN_INSYNC_REPLICAS: &str = "min.insync.replicas";
 /// What a cluster-wide `min.insync.replicas` of 1 means. With eligible leader replicas, a cluster stores a value even if nobody has set one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum MinIsrMode {
-    /// It means 1 for now: a broker runs an earlier release, or a node's file sets it.
+    /// It means 1 for now: a broker runs release 0.5, or a node's file sets it.
     Plain,
     /// It stands for [`MinIsr::Automatic`].
     Automatic,
@@ -54,7 +54,7 @@ fn record(name: &str, value: Option<&str>) -> MetadataRecord {
 }
 
 impl MetadataImage {
-    /// Returns `ottla.erase.last.tombstone` for the topics that do not set it. Releases up to 0.3 erase a log's last tombstone, and their
+    /// Returns `ottla.erase.last.tombstone` for the topics that do not set it. Before format 7, compaction erased a log's last tombstone, and those
     /// clusters keep that promise after an upgrade.
     #[must_use]
     pub fn erases_last_tombstone_by_default(&self) -> bool {

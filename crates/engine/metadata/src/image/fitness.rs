@@ -2,7 +2,7 @@
 //! maintenance nor leaving, and in a log directory that is online and not full.
 //!
 //! A directory is *full* if its disk has no space or is read-only. Kafka has no such state. It travels in a tagged field of the
-//! broker's heartbeat and of its registration records, which Apache Kafka and older releases ignore.
+//! broker's heartbeat and of its registration records, which Apache Kafka ignores.
 
 use balancer::BrokerState;
 use log_config::MinIsr;

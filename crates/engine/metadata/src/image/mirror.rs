@@ -67,7 +67,7 @@ pub struct MirrorTopic {
     /// Some partition has not caught up with the source yet.
     pub is_first_copy: bool,
     pub is_paused: bool,
-    /// The mirror's settings have ceased to select it. It is paused too, so that older releases stop copying it.
+    /// The mirror's settings have ceased to select it. It is paused too.
     pub is_excluded: bool,
     /// Produced batches are sent to the source.
     pub is_forwarding: bool,

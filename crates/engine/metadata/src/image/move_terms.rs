@@ -1,7 +1,7 @@
 //! The reason and the throttle of a running reassignment.
 //!
 //! They are a tagged field of the record that starts the reassignment, and end with it, so nothing is left to clean up. Apache Kafka
-//! and older releases ignore the field and see an unthrottled manual reassignment.
+//! ignores the field and sees an unthrottled manual reassignment.
 
 use protocol::UnknownTags;
 use protocol::tags;

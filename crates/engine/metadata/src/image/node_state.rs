@@ -6,7 +6,7 @@
 //! ```
 //!
 //! The states are configs of a broker resource whose name is not a node id, so no client can read or change them as configs. Unlike
-//! a tagged field, a config survives in the snapshots of older releases, and it outlives the broker's registration.
+//! a tagged field, a config outlives the broker's registration.
 
 use model::{BrokerId, Millis, Uuid};
 use protocol::records::metadata::config_record::ConfigRecord;
@@ -118,7 +118,7 @@ impl MetadataImage {
     pub fn is_leaving(&self, id: BrokerId) -> bool {
         match self.node_state(id) {
             Some(NodeState::Decommissioning { .. }) => true,
-            // An older controller lets a removed broker register again.
+            // Metadata from before format 5 can have a removed broker registered again.
             Some(NodeState::Decommissioned { .. }) => self.broker(id).is_none(),
             Some(NodeState::Maintenance { .. }) | None => false,
         }

@@ -26,7 +26,7 @@ pub struct TableState {
     pub topic: String,
     pub topic_id: String,
     pub mode: String,
-    /// The value of `ottla.table.key`, which decides what identifies the rows of an upsert table. Empty if an older release created it.
+    /// The value of `ottla.table.key`, which decides what identifies the rows of an upsert table. Empty in a table of format 4.
     pub key: String,
     /// The URL below which its files are.
     pub location: String,

@@ -5,7 +5,7 @@
 //! #crc32c CHECKSUM
 //! ```
 //!
-//! Earlier releases write and read only the first six words.
+//! Markers from before format 5 have at most the first six words.
 
 use std::fmt::Write as _;
 
@@ -21,7 +21,7 @@ pub(super) struct Marker {
     pub(super) partition: TopicPartition,
     /// `None` if the log had never been checkpointed, in which case the file has `-` for each offset, or if the file is damaged.
     pub(super) offsets: Option<LogOffsets>,
-    /// The sequence number of the deletion on this broker, which shows the newest of several copies. 0 if an earlier release wrote the file.
+    /// The sequence number of the deletion on this broker, which shows the newest of several copies. 0 in a marker from before format 4.
     pub(super) number: u64,
 }
 

@@ -24,7 +24,7 @@ use crate::fault::Fault;
 use crate::recovery::Redundancy;
 
 /// The directory that is reported for a short log. Unlike [`Uuid::LOST_DIR`], it tells the controller that the replica will not be complete
-/// when it returns. It is not a reserved id, so that earlier releases take it for a replaced disk, to the same effect.
+/// when it returns. It is not one of Kafka's reserved ids.
 pub const INCOMPLETE_DIR: Uuid = Uuid::from_u128(100);
 
 /// Minimum delay between attempts, since opening a short log may read much of it.

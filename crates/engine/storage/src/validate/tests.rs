@@ -18,7 +18,7 @@ use super::*;
 const NOW: Millis = Millis(1_795_561_000_000);
 const HOUR_MS: i64 = 3_600_000;
 
-/// Returns the rules for a corpus directory. `tests/kafka/produce.py` defines the matching topics.
+/// Returns the rules for a corpus directory. `tests/comparison/kafka/produce.py` defines the matching topics.
 fn rules(name: &str) -> ValidationRules {
     let plain = ValidationRules {
         max_message_bytes: 1_048_588,
@@ -129,7 +129,7 @@ fn every_corpus_case_has_a_recorded_kafka_response() {
     }
     let names: BTreeSet<String> = cases().into_iter().map(|case| case.name).collect();
     let answered: BTreeSet<String> = kafkas_answers().into_keys().collect();
-    assert_eq!(names, answered, "UPDATE=1 writes the corpus, tests/kafka/produce.py asks Kafka");
+    assert_eq!(names, answered, "UPDATE=1 writes the corpus, tests/comparison/kafka/produce.py asks Kafka");
 }
 
 #[test]

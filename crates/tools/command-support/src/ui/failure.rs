@@ -163,7 +163,7 @@ impl From<Refusal> for Failure {
 
 fn private_api_hint(api: &str) -> Option<&'static str> {
     matches!(api, "Balancing" | "Governance" | "Mirroring" | "Tables")
-        .then_some("this command needs Ottla; the cluster runs Apache Kafka or an older Ottla")
+        .then_some("this command needs Ottla; the cluster runs Apache Kafka, or a release without it")
 }
 
 fn hint(code: ErrorCode, has_reason: bool) -> Option<&'static str> {

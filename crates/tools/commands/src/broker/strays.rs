@@ -84,8 +84,7 @@ async fn list(session: &Session, broker: BrokerId) -> Result<Vec<StrayLog>, Fail
         let response = session.cluster.send_to(broker, &request).await?;
         ClientError::check(response.error_code, None, || format!("stray logs of broker {broker}"))?;
         let Some(page) = read_tag(&response.unknown_tags, tags::STRAY_LOGS)? else {
-            let message =
-                format!("broker {broker} cannot list stray logs: it is Apache Kafka or an older Ottla");
+            let message = format!("broker {broker} cannot list stray logs: it is not Ottla");
             return Err(Failure::new("UNSUPPORTED_VERSION", message));
         };
         let is_last = page.logs.len() < LOGS_MAX;

@@ -48,7 +48,7 @@ async fn sections(cluster: &Cluster, target: Target<'_>, node: &str) -> Vec<Entr
         let request = DiagnosticsRequest { section: section.into(), ..DiagnosticsRequest::default() };
         let content = match cluster.diagnostics(target, &request).await {
             Ok(Some(body)) => Ok(body),
-            Ok(None) => Err("the node is not Ottla, or is an older release".to_owned()),
+            Ok(None) => Err("the node is not Ottla".to_owned()),
             Err(error) => Err(error.to_string()),
         };
         Entry { path: format!("nodes/{node}/{file}"), content }

@@ -195,7 +195,7 @@ async fn create(
     } else {
         blueprint.create(&import.to).await?;
     }
-    // Earlier releases of Ottla do not know the key.
+    // Apache Kafka does not know the key.
     blueprint.left_out.remove(SOURCE_ID);
     let is_reduced = import.args.replication_factor.is_none() && blueprint.replicas < replica_count(there);
     Ok(PreparedTopic {

@@ -6,7 +6,6 @@ use client::admin::mirrors::{self, Verify};
 use client::admin::{Wait, groups};
 use client::{ClientError, Cluster, Target};
 use futures_util::{StreamExt, stream};
-use model::ErrorCode;
 use serde_json::json;
 
 use super::TopicsArgs;
@@ -58,8 +57,6 @@ pub(super) async fn verify(session: &Session, args: &TopicsArgs) -> Result<Outco
 pub(super) async fn warn_of_omissions(cluster: &Cluster, part: &Verify, outcome: &mut Outcome) {
     match mirrors::verify(cluster, Target::Any, part).await {
         Ok(found) => found.differences.iter().for_each(|line| outcome.note(&format!("warning: {line}"))),
-        // Release 0.2 does not know the request.
-        Err(error) if error.code() == Some(ErrorCode::InvalidRequest) => {}
         Err(error) => {
             outcome.note(&format!("warning: failed to check which access rules are left out: {error}"));
         }

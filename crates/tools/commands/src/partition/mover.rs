@@ -51,7 +51,7 @@ impl<'a> Mover<'a> {
         mover.default_rate = report.map(|report| report.throttle_bytes_per_second);
         if mover.kafka_rate().is_some() && !waits {
             return Err(Failure::usage(
-                "--throttle needs --wait with Apache Kafka or an older Ottla, because this command must remove the \
+                "--throttle needs --wait with Apache Kafka, because this command must remove the \
                  throttle afterwards"
                     .to_owned(),
             ));

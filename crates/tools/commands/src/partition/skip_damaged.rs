@@ -77,8 +77,7 @@ async fn list(session: &Session, broker: BrokerId, topic: &str) -> Result<Vec<Da
     let response = session.cluster.send_to(broker, &request).await?;
     ClientError::check(response.error_code, None, || format!("damaged records of broker {broker}"))?;
     let Some(listed) = read_tag(&response.unknown_tags, tags::DAMAGED_RANGES)? else {
-        let message =
-            format!("broker {broker} cannot skip damaged records: it is Apache Kafka or an older Ottla");
+        let message = format!("broker {broker} cannot skip damaged records: it is not Ottla");
         return Err(Failure::new("UNSUPPORTED_VERSION", message));
     };
     Ok(listed.ranges)

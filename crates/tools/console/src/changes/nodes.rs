@@ -104,8 +104,8 @@ fn parse_id(text: &str) -> Result<BrokerId, Failure> {
 }
 
 async fn report(user: &User) -> Result<BalancingResponse, Failure> {
-    let too_old = || Failure::bad("the active controller runs an older release; finish the upgrade first");
-    balancing_report(user).await?.ok_or_else(too_old)
+    let unsupported = || Failure::bad("the active controller does not report on maintenance and moves");
+    balancing_report(user).await?.ok_or_else(unsupported)
 }
 
 /// Returns the size of a broker's logs, unless it is down.

@@ -88,7 +88,6 @@ pub(crate) async fn topic(user: &User, name: &str) -> Result<Page, Failure> {
     body["partition_list"] = topic.partitions.iter().map(row).collect();
     body["unresponsive"] =
         topology.brokers.iter().filter(|id| missing.has_broker(**id)).map(|id| id.0).collect();
-    // Apache Kafka and older brokers have no tables and no tenants.
     let tables = client::admin::tables::describe(&user.cluster, Some(name)).await.unwrap_or_default().tables;
     body["tenant"] =
         client::admin::governance::tenant_of(&user.cluster, name).await.unwrap_or_default().into();

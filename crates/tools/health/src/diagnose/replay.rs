@@ -1,4 +1,4 @@
-//! Replays what real coordinators saw of generated applications, whose truth is known. `python -m tests.verdicts --record` writes the files.
+//! Replays what real coordinators saw of generated applications, whose truth is known. `python -m tests.scenarios.verdicts --record` writes the files.
 
 use diagnosis::progress::{GroupHistory, GroupSample};
 use serde::Deserialize;

@@ -1,4 +1,4 @@
-//! The limits between an incident and ordinary life. `tests/incidents` stages the incidents with real clients.
+//! The limits between an incident and ordinary life. `tests/scenarios/incidents` stages the incidents with real clients.
 
 use std::sync::Arc;
 

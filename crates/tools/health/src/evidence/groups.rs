@@ -76,7 +76,7 @@ impl Brokers<'_> {
                 ..DiagnosticsRequest::default()
             };
             for _ in 0..pages_max {
-                let Some(page) = self.page(id, &request).await? else { return Ok(None) };
+                let Some(page) = self.read_one::<Page>(id, &request).await? else { return Ok(None) };
                 joined.groups.extend(page.groups);
                 joined.read_topics.extend(page.read_topics);
                 joined.unfollowed = page.unfollowed;
@@ -86,18 +86,6 @@ impl Brokers<'_> {
             }
         }
         Ok(Some(joined))
-    }
-
-    async fn page(self, id: BrokerId, request: &DiagnosticsRequest) -> Result<Option<Page>, ClientError> {
-        if let Some(page) = self.read_one(id, request).await? {
-            return Ok(Some(page));
-        }
-        let legacy = DiagnosticsRequest { section: progress::LEGACY_SECTION.into(), ..request.clone() };
-        let groups: Option<Vec<Group>> = self.read_one(id, &legacy).await?;
-        Ok(groups.map(|groups| {
-            let read_topics = groups.iter().flat_map(|group| &group.topics).cloned().collect();
-            Page { groups, read_topics, ..Page::default() }
-        }))
     }
 }
 

@@ -20,7 +20,7 @@ pub struct Jobs {
 }
 
 impl Brokers<'_> {
-    /// Apache Kafka and release 0.4 report none.
+    /// Apache Kafka reports none.
     pub async fn jobs(self, group: &str, topics: &[&str]) -> Jobs {
         let reports = self.read::<Vec<PartitionJobs>>(jobs::SECTION, &[&[group], topics].concat()).await;
         let is_supported = !reports.of_brokers.is_empty();

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use model::{BrokerId, ErrorCode};
 use protocol::Str;
-use protocol::queues::Receipt;
+use protocol::receipts::Receipt;
 use serde::{Deserialize, Serialize};
 use tokio::time::{sleep, timeout_at};
 

@@ -8,7 +8,7 @@ use client::{ClientError, Cluster};
 use model::{BrokerId, ErrorCode};
 use parking_lot::Mutex;
 use protocol::messages::share_acknowledge::ShareAcknowledgeRequest;
-use protocol::queues::Receipt;
+use protocol::receipts::Receipt;
 use protocol::{Str, UnknownTags, tags};
 use supervisor::Task;
 use tokio::sync::oneshot;

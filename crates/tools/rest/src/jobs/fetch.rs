@@ -12,7 +12,7 @@ use protocol::messages::find_coordinator::FindCoordinatorRequest;
 use protocol::messages::share_fetch::{
     FetchPartition, FetchTopic, PartitionData, ShareFetchRequest, ShareFetchResponse,
 };
-use protocol::queues::Receipt;
+use protocol::receipts::Receipt;
 use protocol::{Records, Str, UnknownTags, tags};
 
 use super::acknowledger::{Acknowledger, Outcome, check};

@@ -2,7 +2,7 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use protocol::queues::Receipt;
+use protocol::receipts::Receipt;
 use protocol::tags::TagValue as _;
 
 /// Returns the text of a receipt. The topic's name lets any broker find the leader.

@@ -11,7 +11,7 @@ use model::ErrorCode;
 use network::connection::Reply;
 use node::responses::entries::is_group_id_affordable;
 use protocol::messages::share_acknowledge::ShareAcknowledgeResponse;
-use protocol::queues::Receipt;
+use protocol::receipts::Receipt;
 use protocol::{Str, UnknownTags, tags};
 use security::acl::ResourceType;
 

@@ -12,7 +12,7 @@ use protocol::messages::share_fetch::{
     AcquiredRecords, LeaderIdAndEpoch, NodeEndpoint, PartitionData, ShareFetchResponse,
     ShareFetchableTopicResponse,
 };
-use protocol::queues::DeliveryId;
+use protocol::receipts::DeliveryId;
 use protocol::{Records, tags};
 use storage::log::LogSlice;
 

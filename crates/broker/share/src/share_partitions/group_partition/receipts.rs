@@ -3,7 +3,7 @@
 use coordinator::share_partition::{AcknowledgeType, Claim, ClaimStatus};
 use model::ErrorCode;
 use node::clock;
-use protocol::queues::Receipt;
+use protocol::receipts::Receipt;
 use storage::fs::serving;
 use tokio::time::Instant;
 

@@ -1,4 +1,4 @@
-//! The calls outside POSIX, on macOS. Only `tests/platforms/macos.sh` compiles this file, so keep it small.
+//! The calls outside POSIX, on macOS. Only `tests/distribution/platforms/macos.sh` compiles this file, so keep it small.
 
 use std::os::fd::{AsRawFd as _, BorrowedFd};
 use std::path::Path;

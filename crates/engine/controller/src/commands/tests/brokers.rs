@@ -449,29 +449,6 @@ fn min_isr_is_cluster_wide_when_elr_is_enabled() {
 }
 
 #[test]
-fn a_broker_cannot_register_while_the_cluster_uses_a_feature_that_it_lacks() {
-    let mut world = World::with_brokers(&[None]);
-    let [_, mirroring, tables] = &metadata::level_features()[..] else { panic!("three features") };
-    let with = |features: &[&metadata::FeatureRange]| BrokerRegistration {
-        features: features.iter().copied().cloned().collect(),
-        ..broker(2, 2, None)
-    };
-    let setting = |name: &str, value: &str| protocol::records::metadata::config_record::ConfigRecord {
-        resource_type: metadata::ConfigResourceKind::Topic.id(),
-        resource_name: "orders".into(),
-        name: name.into(),
-        value: Some(value.into()),
-        ..Default::default()
-    };
-    world.apply(&[setting("ottla.table.mode", "append").into(), setting("ottla.table.value", "json").into()]);
-    let first_tables = metadata::FeatureRange { max_supported_version: 1, ..tables.clone() };
-    for older in [with(&[]), with(&[mirroring]), with(&[mirroring, &first_tables])] {
-        assert_eq!(world.register(&older).unwrap_err().code, ErrorCode::UnsupportedVersion);
-    }
-    world.register(&with(&[mirroring, tables])).unwrap();
-}
-
-#[test]
 fn no_replica_stays_eligible_once_an_elected_one_can_commit_alone() {
     for (name, successor) in [("t", None), ("min2", Some(BrokerId(2)))] {
         let mut world = World::with_elr(name, &[1, 2, 3]);

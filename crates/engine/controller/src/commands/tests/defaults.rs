@@ -47,7 +47,7 @@ impl World {
 
 fn of_this_release(id: u8, incarnation: u8) -> BrokerRegistration {
     let mut broker = broker(id, incarnation, None);
-    broker.features.extend(metadata::level_features());
+    broker.features.push(metadata::level_feature());
     broker
 }
 

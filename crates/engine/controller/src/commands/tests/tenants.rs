@@ -2,9 +2,8 @@
 
 use std::collections::HashSet;
 
-use metadata::{ConfigResourceKind, acl_record, level_features};
+use metadata::{ConfigResourceKind, acl_record};
 use model::SeededRandom;
-use protocol::FeatureLevel;
 use security::Principal;
 use security::acl::{Acl, AclFilter, HostPattern, Operation, PatternType, Permission, ResourceType};
 use tenancy::Tenant;
@@ -61,9 +60,7 @@ impl World {
     fn governed(changes: &[Change]) -> Self {
         let mut world = Self::with_brokers(&[]);
         for id in 1..=3 {
-            let mut registration = broker(id, id, None);
-            registration.features.extend(level_features());
-            world.register(&registration).unwrap();
+            world.register(&broker(id, id, None)).unwrap();
         }
         changes.iter().for_each(|change| world.govern(change).unwrap());
         world
@@ -307,17 +304,6 @@ fn invalid_rules_and_members_are_refused() {
     }
 }
 
-#[test]
-fn an_older_broker_and_a_role_exclude_each_other() {
-    let mut world = World::with_brokers(&[None]);
-    for change in [members(), payments(&[])] {
-        assert_eq!(world.govern(&change).unwrap_err().code, ErrorCode::UnsupportedVersion);
-    }
-    let mut world = World::governed(&[members()]);
-    assert_eq!(world.image.level_in_use(), FeatureLevel::GOVERNANCE);
-    assert_eq!(world.register(&broker(4, 4, None)).unwrap_err().code, ErrorCode::UnsupportedVersion);
-}
-
 fn scope_of_member(image: &MetadataImage) -> OwnerScope<'_> {
     let principal = &Principal::user("alice").with_groups(&["devs"]);
     OwnerScope::new(image, TenantOwner { principal, host: "10.0.0.1" })
@@ -403,8 +389,7 @@ fn an_inherited_setting_must_be_allowed_on_every_broker_that_reports_it() {
     let mut world = World::governed(&[payments(&["retention.ms=1..10"])]);
     let mut create_with = |id, retention| {
         let topic_defaults = [("retention.ms", retention)].into_iter().collect();
-        let mut registration = BrokerRegistration { topic_defaults, ..broker(id, id, None) };
-        registration.features.extend(level_features());
+        let registration = BrokerRegistration { topic_defaults, ..broker(id, id, None) };
         world.register(&registration).unwrap();
         world.create(topic(&format!("pay.{id}"), 1, 1))
     };

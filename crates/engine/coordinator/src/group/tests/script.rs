@@ -20,7 +20,7 @@
 //! other share g [gone]     a record of a group type that is not served
 //! show                     groups, members, deadlines
 //! ```
-//! `tests/kafka/conversations.py` runs the same scripts against a live broker, Apache Kafka or Ottla.
+//! `tests/comparison/kafka/conversations.py` runs the same scripts against a live broker, Apache Kafka or Ottla.
 //!
 //! A client remembers the member id and the generation that it was given. `A#1` is the member id with the number 1 that
 //! begins with `A`; `-` stands for none.

@@ -1,4 +1,4 @@
-//! Tests of batch merging. `tests/coordinators/share_state.rs` obtains the table from Kafka's own
+//! Tests of batch merging. `tests/subjects/coordinators/share_state.rs` obtains the table from Kafka's own
 //! class.
 
 use model::Offset;

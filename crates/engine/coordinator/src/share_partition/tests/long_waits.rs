@@ -45,7 +45,7 @@ fn ten_million_records_pass_one_that_waits_for_an_hour() {
     reader.pass(HOUR_MS.unsigned_abs());
     assert_eq!(reader.partition.next_read(reader.now, 500), Some(Offset(0)..Offset(1)));
 
-    // A group without extensions, as in release 0.4, finishes the old record and goes on.
+    // A group without extensions, as in Apache Kafka, finishes the old record and goes on.
     reader.partition = SharePartition::load(SharePartitionConfig::default(), Offset(0), &stored).0;
     assert_eq!(reader.acquire("a", 500, &[(0, 0), (1, 500)]), [(0, 0, 2)]);
     reader.acknowledge("a", &[ack(0, 0, AcknowledgeType::Accept)]).unwrap();

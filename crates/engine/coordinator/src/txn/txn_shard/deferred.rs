@@ -69,7 +69,7 @@ impl TxnShard {
         after: Option<&Transaction>,
     ) {
         let Some(key) = parse_deferred_id(transactional_id) else { return };
-        // A coordinator of an earlier release completes the transaction instead of removing it.
+        // After a rollback to format 3, the log has the transaction as completed instead of removed.
         if after.is_some_and(|transaction| transaction.state.is_prepared()) {
             self.deferred.insert(key);
         } else {

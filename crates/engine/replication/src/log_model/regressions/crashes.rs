@@ -190,7 +190,7 @@ fn in_sync_replica_that_lost_journaled_records_stays_offline() {
                 Millis(world.now),
             )
         };
-        // Earlier releases wrote no receipt. With one, a missing journal would mark the whole directory as restored.
+        // Before format 5 there was no receipt. With one, a missing journal would mark the whole directory as restored.
         let remove = |number: u8| {
             for suffix in ["", ".receipt"] {
                 image.remove_file(Path::new(&format!("/a/.flush-journal.{number}{suffix}"))).unwrap();

@@ -1,4 +1,4 @@
-//! Closes a log directory that Apache Kafka, an earlier release or an operator has left open to other users.
+//! Closes a log directory that Apache Kafka, format 8 or an operator has left open to other users.
 
 use std::io;
 use std::path::Path;

@@ -1,5 +1,5 @@
 //! The corpus of valid and invalid client batches. `UPDATE=1` writes it to `testdata/produced`, from where
-//! `tests/kafka/produce.py` sends it to Apache Kafka.
+//! `tests/comparison/kafka/produce.py` sends it to Apache Kafka.
 
 use model::batch::{CRC_FROM, crc};
 use model::record::{Headers, Record};

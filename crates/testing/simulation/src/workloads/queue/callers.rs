@@ -9,7 +9,7 @@ use client::{ClientError, Cluster, Target};
 use model::{ErrorCode, Offset};
 use protocol::messages::share_acknowledge::ShareAcknowledgeRequest;
 use protocol::messages::share_fetch::{FetchPartition, FetchTopic, ShareFetchRequest};
-use protocol::queues::Receipt;
+use protocol::receipts::Receipt;
 use protocol::{UnknownTags, tags};
 use tracing::debug;
 

@@ -1,4 +1,4 @@
-//! Compares the assignors with results from Apache Kafka's own classes. `tests/coordinators/assignors.rs`
+//! Compares the assignors with results from Apache Kafka's own classes. `tests/subjects/coordinators/assignors.rs`
 //! obtains those results.
 
 use std::collections::{BTreeMap, BTreeSet};

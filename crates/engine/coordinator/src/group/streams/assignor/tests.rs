@@ -1,5 +1,5 @@
 //! Checks each rule of the assignor, and compares it with results from Apache Kafka's own class.
-//! `tests/coordinators/assignors.rs` obtains those results.
+//! `tests/subjects/coordinators/assignors.rs` obtains those results.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
