@@ -12,7 +12,7 @@ from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 
-from tests.faults.namespaces import RoutedCluster
+from tests.scenarios.faults.namespaces import RoutedCluster
 from tests.support.nodes import kafka_home, run_and_exit
 
 from .load_generator import LoadGenerator, Report

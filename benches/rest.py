@@ -10,7 +10,7 @@ from dataclasses import dataclass
 
 import fastavro
 
-from tests.rest.cluster import call
+from tests.subjects.rest.cluster import call
 from tests.support.nodes import free_ports, run_and_exit, until
 
 from .cpu import frames

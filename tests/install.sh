@@ -101,11 +101,11 @@ install_python_packages() { # LIST DIRECTORY
 }
 
 install_node_clients() {
-  local lock=$here/clients/node/package-lock.json prefix
+  local lock=$here/subjects/clients/node/package-lock.json prefix
   ! cmp -s "$lock" "$cache/node/package-lock.json" || return 0
   echo "installing Node clients into $cache/node"
   rm -rf "$cache/node"; mkdir -p "$cache/node.making"
-  cp "$here/clients/node/package.json" "$lock" "$cache/node.making"
+  cp "$here/subjects/clients/node/package.json" "$lock" "$cache/node.making"
   (
     cd "$cache/node.making"
     npm ci --silent --no-audit --no-fund --ignore-scripts
@@ -120,7 +120,7 @@ install_node_clients() {
 }
 
 install_web_linters() {
-  local from=$here/web-lint to=$cache/web-lint
+  local from=$here/checks/web-lint to=$cache/web-lint
   ! cmp -s "$from/package-lock.json" "$to/package-lock.json" || return 0
   echo "installing ESLint and TypeScript into $to"
   rm -rf "$to"; mkdir -p "$to.making"
@@ -130,15 +130,15 @@ install_web_linters() {
 }
 
 # Go and Cargo know themselves what is up to date.
-build_go_clients() { cd "$here/clients/members/go" && GOFLAGS=-mod=readonly go build -o "$cache/go/bin/" ./...; }
+build_go_clients() { cd "$here/subjects/clients/members/go" && GOFLAGS=-mod=readonly go build -o "$cache/go/bin/" ./...; }
 build_rust_clients() {
-  CFLAGS=$unoptimized CARGO_TARGET_DIR=$cache/rust cargo build -q --locked --manifest-path "$here/clients/members/rust/Cargo.toml"
+  CFLAGS=$unoptimized CARGO_TARGET_DIR=$cache/rust cargo build -q --locked --manifest-path "$here/subjects/clients/members/rust/Cargo.toml"
 }
 
 install_kafka() {
-  "$here/kafka/setup.sh" > /dev/null
-  "$here/kafka/setup.sh" 4.3.1 > /dev/null # To open an exported directory with an older release.
-  "$here/kafka-tests/setup.sh"
+  "$here/comparison/kafka/setup.sh" > /dev/null
+  "$here/comparison/kafka/setup.sh" 4.3.1 > /dev/null # To open an exported directory with an older release.
+  "$here/comparison/kafka-tests/setup.sh"
   # Here, because two Maven processes must not fill the local repository at once.
   install_junit_libraries
   install_avro
@@ -156,10 +156,10 @@ install_junit_libraries() {
   local name to extension=$here/../docker/packaging/java
   for name in java checkstyle; do
     to=$cache/embedded/$name
-    ! cmp -s "$here/embedded/$name/pom.xml" "$to/pom.xml" || continue
+    ! cmp -s "$here/distribution/embedded/$name/pom.xml" "$to/pom.xml" || continue
     rm -rf "$to"
-    MAVEN_OPTS=-XX:TieredStopAtLevel=1 mvn -q -B -f "$here/embedded/$name/pom.xml" dependency:copy-dependencies -DoutputDirectory="$to"
-    cp "$here/embedded/$name/pom.xml" "$to"
+    MAVEN_OPTS=-XX:TieredStopAtLevel=1 mvn -q -B -f "$here/distribution/embedded/$name/pom.xml" dependency:copy-dependencies -DoutputDirectory="$to"
+    cp "$here/distribution/embedded/$name/pom.xml" "$to"
   done
   # One build downloads Maven's plugins, so that the test needs no network.
   ! cmp -s "$extension/pom.xml" "$cache/embedded/pom.xml" || return 0
@@ -192,9 +192,9 @@ unset RUSTC_WORKSPACE_WRAPPER
 running=()
 start() { "$@" & running+=($!); }
 start install_tools
-! has python || start install_python_packages "$here/clients/requirements.txt" "$cache/venv"
-! has python || start install_python_packages "$here/clients/moto/requirements.txt" "$cache/moto"
-! has python || start install_python_packages "$here/tables/requirements.txt" "$cache/lake"
+! has python || start install_python_packages "$here/subjects/clients/requirements.txt" "$cache/venv"
+! has python || start install_python_packages "$here/subjects/clients/moto/requirements.txt" "$cache/moto"
+! has python || start install_python_packages "$here/subjects/tables/requirements.txt" "$cache/lake"
 ! has node || start install_node_clients
 ! has node || start install_web_linters
 ! has go || start build_go_clients

@@ -3,14 +3,14 @@
 #
 #   tests/run.sh [--install] [--skip STEP]... [STEP...]
 #
-# Steps: format clippy tier1 benches lints deny docs manual chart tier2 routine incidents. All of them run unless some are named.
+# Steps: format clippy tier1 benches lints fuzz deny docs manual chart tier2 routine incidents. All of them run unless some are named.
 # The wide steps run only if they are named: kafka packages containers matrix legacy upgrade verbs production http codec.
 # --install installs missing system packages. Without it they are listed, and whatever needs them is reported as skipped.
 # OTTLA_BIN is the absolute path of a binary to test instead of the debug build.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
-default_steps=(format clippy tier1 benches lints deny docs manual chart tier2 routine incidents)
+default_steps=(format clippy tier1 benches lints fuzz deny docs manual chart tier2 routine incidents)
 wide_steps=(kafka packages containers matrix legacy upgrade verbs production http codec)
 all_steps=("${default_steps[@]}" "${wide_steps[@]}")
 usage() { echo "usage: tests/run.sh [--install] [--skip STEP]... [STEP...]; steps: ${all_steps[*]}" >&2; exit 2; }
@@ -63,52 +63,53 @@ step_clippy() {
 step_tier1() { cargo test --locked --no-fail-fast; }
 # With `-p benches`, Cargo would select other features and compile the dependencies again.
 step_benches() { "$tools/cargo-nextest" nextest run --locked --workspace -E 'package(benches)'; }
-step_lints() { needs go java node python rdkafka shellcheck; tests/lint.sh; }
+step_lints() { needs go java node python rdkafka shellcheck; tests/checks/lint.sh; }
+step_fuzz() { tests/checks/fuzz/run.sh check; }
 step_deny() { cargo fetch --locked; "$tools/cargo-deny" --frozen --log-level error check licenses bans sources; }
-step_docs() { RUSTDOC=$PWD/tests/rustdoc.sh cargo test --locked --workspace --doc --no-fail-fast --quiet; }
+step_docs() { RUSTDOC=$PWD/tests/checks/rustdoc.sh cargo test --locked --workspace --doc --no-fail-fast --quiet; }
 step_manual() {
   needs curl go java node openssl python
-  OTTLA_BIN=$binary "${OTTLA_CACHE:-$HOME/.cache/ottla}/venv/bin/python" -B -m tests.docs.check
+  OTTLA_BIN=$binary "${OTTLA_CACHE:-$HOME/.cache/ottla}/venv/bin/python" -B -m tests.distribution.docs.check
 }
 step_production() {
   needs curl python
-  OTTLA_BIN=$binary "${OTTLA_CACHE:-$HOME/.cache/ottla}/venv/bin/python" -B -m tests.docs.check production
+  OTTLA_BIN=$binary "${OTTLA_CACHE:-$HOME/.cache/ottla}/venv/bin/python" -B -m tests.distribution.docs.check production
 }
 step_verbs() {
   needs java python
-  OTTLA_BIN=$binary "${OTTLA_CACHE:-$HOME/.cache/ottla}/venv/bin/python" -B -m tests.verbs
+  OTTLA_BIN=$binary "${OTTLA_CACHE:-$HOME/.cache/ottla}/venv/bin/python" -B -m tests.scenarios.verbs
 }
-step_http() { needs nginx python; OTTLA_BIN=$binary tests/rest/run.sh; }
-step_kafka() { needs java; OTTLA_BINARY=$binary tests/kafka-tests/run.sh quick; }
-step_packages() { needs python; tests/packaging/packages.sh; }
+step_http() { needs nginx python; OTTLA_BIN=$binary tests/subjects/rest/run.sh; }
+step_kafka() { needs java; OTTLA_BINARY=$binary tests/comparison/kafka-tests/run.sh quick; }
+step_packages() { needs python; tests/distribution/packaging/packages.sh; }
 step_chart() {
   local cache=${OTTLA_CACHE:-$HOME/.cache/ottla}
   needs python
   [ -x "$cache/helm/bin/helm" ] || { echo "SKIPPED: needs micromamba, which installs Helm"; exit $SKIPPED; }
-  OTTLA_BIN=$binary HELM=$cache/helm/bin/helm "$cache/venv/bin/python" -B tests/packaging/chart.py
+  OTTLA_BIN=$binary HELM=$cache/helm/bin/helm "$cache/venv/bin/python" -B tests/distribution/packaging/chart.py
 }
-step_containers() { needs docker kcat python; tests/packaging/docker.sh; }
+step_containers() { needs docker kcat python; tests/distribution/packaging/docker.sh; }
 step_routine() {
   needs go java kcat node python rdkafka
-  OTTLA_BIN=$binary "${OTTLA_CACHE:-$HOME/.cache/ottla}/venv/bin/python" -B -m tests.routine maintenance restart
+  OTTLA_BIN=$binary "${OTTLA_CACHE:-$HOME/.cache/ottla}/venv/bin/python" -B -m tests.scenarios.routine maintenance restart
 }
 # Those that need no minutes of history. The release check runs all.
 step_incidents() {
   needs java python
-  OTTLA_BIN=$binary "${OTTLA_CACHE:-$HOME/.cache/ottla}/venv/bin/python" -B -m tests.incidents \
+  OTTLA_BIN=$binary "${OTTLA_CACHE:-$HOME/.cache/ottla}/venv/bin/python" -B -m tests.scenarios.incidents \
     records_too_large wrong_password missing_acl
 }
 step_legacy() {
   needs go java python
   command -v micromamba > /dev/null || { echo "SKIPPED: needs micromamba, which installs an old Python"; exit $SKIPPED; }
-  tests/clients/old/install.sh
-  OTTLA_BIN=$binary "${OTTLA_CACHE:-$HOME/.cache/ottla}/venv/bin/python" -B -m tests.clients.old
+  tests/subjects/clients/old/install.sh
+  OTTLA_BIN=$binary "${OTTLA_CACHE:-$HOME/.cache/ottla}/venv/bin/python" -B -m tests.subjects.clients.old
 }
 step_upgrade() {
   local previous
   needs python
-  previous=$(tests/upgrade/previous.sh)
-  OTTLA_PREVIOUS_BIN=$previous OTTLA_BIN=$binary "${OTTLA_CACHE:-$HOME/.cache/ottla}/venv/bin/python" -B -m tests.upgrade
+  previous=$(tests/scenarios/upgrade/previous.sh)
+  OTTLA_PREVIOUS_BIN=$previous OTTLA_BIN=$binary "${OTTLA_CACHE:-$HOME/.cache/ottla}/venv/bin/python" -B -m tests.scenarios.upgrade
 }
 
 step_tier2() { run_marked_tests tier2; }
@@ -177,7 +178,7 @@ if is_chosen tier2 matrix || { [ -z "${OTTLA_BIN:-}" ] && is_chosen manual kafka
 fi
 # The static checks compute while the system tests mostly wait, so they run side by side, at a lower priority. They must end before
 # `tier2` starts, which needs Cargo's lock on the build directory.
-(renice -n 15 -p $BASHPID > /dev/null; run docs; run lints; run chart; run deny) > "$logs/static" 2>&1 &
+(renice -n 15 -p $BASHPID > /dev/null; run docs; run lints; run fuzz; run chart; run deny) > "$logs/static" 2>&1 &
 static=$!
 run manual
 run kafka

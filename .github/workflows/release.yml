@@ -46,7 +46,7 @@ jobs:
         run: |
           rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal
           cargo fetch --locked
-          python -m pip install --only-binary :all: -r tests/clients/requirements.txt
+          python -m pip install --only-binary :all: -r tests/subjects/clients/requirements.txt
           for tool in docker dpkg-deb helm mvn objcopy; do command -v $tool; done
       # The runner's own C library is too new for RHEL 9.
       - name: Build on Debian 12
@@ -58,8 +58,8 @@ jobs:
           docker/check-symbols.sh "$RUNNER_TEMP/binary/ottla"
       - name: Test that file with real clients, kills and an upgrade
         run: |
-          previous=$(tests/upgrade/previous.sh)
-          OTTLA_PREVIOUS_BIN=$previous OTTLA_BIN=$RUNNER_TEMP/binary/ottla python -B -m tests.upgrade
+          previous=$(tests/scenarios/upgrade/previous.sh)
+          OTTLA_PREVIOUS_BIN=$previous OTTLA_BIN=$RUNNER_TEMP/binary/ottla python -B -m tests.scenarios.upgrade
       - name: Pack that file
         run: |
           docker/release.sh "$RUNNER_TEMP/artifacts" "$RUNNER_TEMP/binary/ottla"
@@ -89,7 +89,7 @@ jobs:
           mkdir "$RUNNER_TEMP/$name" "$RUNNER_TEMP/artifacts"
           cp -R target/dist/ottla README.md LICENSE NOTICE docs "$RUNNER_TEMP/$name"
           strip "$RUNNER_TEMP/$name/ottla"
-          tests/platforms/first-record.sh "$RUNNER_TEMP/$name/ottla"
+          tests/distribution/platforms/first-record.sh "$RUNNER_TEMP/$name/ottla"
           cargo fetch --locked
           docker/third-party-notices.py > "$RUNNER_TEMP/$name/THIRD-PARTY-NOTICES"
           tar -C target/dist -czf "$RUNNER_TEMP/artifacts/$name-symbols.tar.gz" ottla

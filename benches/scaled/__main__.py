@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 
-from tests.progress.bucket import Bucket
+from tests.scenarios.progress.bucket import Bucket
 from tests.support.nodes import Cluster, kafka_home, run_and_exit, until
 
 from ..load_generator import LoadGenerator, Report

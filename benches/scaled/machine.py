@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
 
-from tests.faults.namespaces import RoutedCluster
+from tests.scenarios.faults.namespaces import RoutedCluster
 from tests.support.nodes import kafka_home
 from tests.support.volume import mounted_volume
 

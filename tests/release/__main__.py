@@ -26,7 +26,7 @@ def wide(name: str) -> Step:
 
 
 def neighbour(name: str) -> Step:
-    return on_binary(f"neighbours-{name}", f"exec tests/neighbours/run.sh {name}")
+    return on_binary(f"neighbours-{name}", f"exec tests/scenarios/neighbours/run.sh {name}")
 
 
 def module(name: str, command: str) -> Step:
@@ -35,7 +35,7 @@ def module(name: str, command: str) -> Step:
 
 
 def faults(name: str, command: str) -> Step:
-    return module(name, f"faults.{command}")
+    return module(name, f"scenarios.faults.{command}")
 
 
 def seeds(number: int) -> Step:
@@ -48,13 +48,13 @@ def seeds(number: int) -> Step:
 STEPS = [
     Step("scripts", "exec python3 -B -m unittest tests.release.test_scripts"),
     BUILD,
-    on_binary("publish", "tests/install.sh; exec tests/packaging/publish.sh"),
+    on_binary("publish", "tests/install.sh; exec tests/distribution/packaging/publish.sh"),
     *map(wide, ["kafka", "packages", "containers", "matrix", "legacy", "upgrade", "verbs", "production", "http"]),
-    module("incidents", "incidents"),
-    module("verdicts", "verdicts --seed $RANDOM"),
-    module("routine-all", "routine"),
+    module("incidents", "scenarios.incidents"),
+    module("verdicts", "scenarios.verdicts --seed $RANDOM"),
+    module("routine-all", "scenarios.routine"),
     # For the clients without TLS, which have left the full run by then.
-    module("routine-recreate", "routine restart recreate --client rdkafka --client rskafka"),
+    module("routine-recreate", "scenarios.routine restart recreate --client rdkafka --client rskafka"),
     *map(neighbour, ["flink", "spark", "spring", "debezium", "embedded"]),
     *(faults(f"damage-{when}", f"damage --rounds 3 --when {when}") for when in ["stopped", "running", "power-cut"]),
     *(faults(f"damage-{scope}", f"damage --scope {scope}") for scope in ["node", "operator", "remedies"]),
@@ -62,8 +62,8 @@ STEPS = [
     faults("power-cuts-volatile", "power_cuts --cuts 30 --volatile-cache"),
     # After wide-matrix, whose test program it relinks.
     wide("codec"),
-    *(Step(f"platforms-{name}", f"exec tests/platforms/{name}.sh") for name in ["portable", "macos", "arm64"]),
-    Step("compose", "tests/release/install.sh; exec tests/packaging/compose-build.sh"),
+    *(Step(f"platforms-{name}", f"exec tests/distribution/platforms/{name}.sh") for name in ["portable", "macos", "arm64"]),
+    Step("compose", "tests/release/install.sh; exec tests/distribution/packaging/compose-build.sh"),
     *map(seeds, range(1, SEED_STEPS + 1)),
 ]
 

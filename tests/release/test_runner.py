@@ -94,6 +94,6 @@ class ReleaseCheck(unittest.TestCase):
         self.assertEqual(sum(map(int, seconds_by_seed.values())), 3600)
 
     def test_no_wide_step_or_neighbour_is_left_out(self) -> None:
-        for group, script in [("wide", "tests/run.sh"), ("neighbours", "tests/neighbours/run.sh")]:
+        for group, script in [("wide", "tests/run.sh"), ("neighbours", "tests/scenarios/neighbours/run.sh")]:
             (names,) = re.findall(r"(?m)^(?:wide_steps|names)=\((.*)\)$", (ROOT / script).read_text())
             self.assertCountEqual([step.name for step in STEPS if step.is_named(group)], [f"{group}-{name}" for name in names.split()])

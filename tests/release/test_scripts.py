@@ -63,12 +63,12 @@ class Scripts(unittest.TestCase):
                 self.assertEqual(self.shell('cat "$(docker/release-binary.sh)"; git add .'), "built\n" * builds, name)
 
     def test_the_steps_pass_the_optimised_binary_on_and_build_no_other(self) -> None:
-        probes = ["tests/neighbours/run.sh", "tests/packaging/docker.sh", "tests/packaging/packages.sh", "tests/packaging/publish.sh", "target/venv/bin/python"]
-        helpers = ["tests/install.sh", "tests/clients/old/install.sh", "tests/upgrade/previous.sh"]
+        probes = ["tests/scenarios/neighbours/run.sh", "tests/distribution/packaging/docker.sh", "tests/distribution/packaging/packages.sh", "tests/distribution/packaging/publish.sh", "target/venv/bin/python"]
+        helpers = ["tests/install.sh", "tests/subjects/clients/old/install.sh", "tests/scenarios/upgrade/previous.sh"]
         scripts = {
             **dict.fromkeys(probes, "echo $OTTLA_BIN > target/tested"),
             **dict.fromkeys([*helpers, "target/micromamba"], "true"),
-            "tests/kafka-tests/run.sh": "echo $OTTLA_BINARY > target/tested",
+            "tests/comparison/kafka-tests/run.sh": "echo $OTTLA_BINARY > target/tested",
             "docker/release-binary.sh": "echo /optimised",
             "target/cargo": "false",
             "tests/run.sh": (ROOT / "tests/run.sh").read_text(),

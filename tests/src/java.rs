@@ -1,4 +1,4 @@
-//! Compiles the Java programs in `tests/clients/members` once for all tests. Compiling on every launch would
+//! Compiles the Java programs in `tests/subjects/clients/members` once for all tests. Compiling on every launch would
 //! take ten times as long as the launch itself.
 
 use std::fs;

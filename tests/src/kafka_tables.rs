@@ -8,8 +8,8 @@ use std::process::{Command, Stdio};
 use crate::recorded::{Recording, digest};
 use crate::tool::kafka_home;
 
-/// Checks that a table is exactly what a program in `tests/kafka` last wrote, by its digest in
-/// `tests/kafka/recorded`. `RECORD=1` feeds each line to the program again, and rewrites the result after `=>`.
+/// Checks that a table is exactly what a program in `tests/comparison/kafka` last wrote, by its digest in
+/// `tests/comparison/kafka/recorded`. `RECORD=1` feeds each line to the program again, and rewrites the result after `=>`.
 ///
 /// # Panics
 /// When the table has changed since it was recorded.
@@ -17,12 +17,12 @@ pub fn compare(program: &str, table: &str) {
     let path = crate::dir().join(table);
     let read = || std::fs::read_to_string(&path).unwrap();
     let stamp = || format!("{} {}\n", digest(read().as_bytes()), table.trim_start_matches("../"));
-    let stamp_path = format!("kafka/recorded/{}.txt", program.trim_end_matches(".java"));
+    let stamp_path = format!("comparison/kafka/recorded/{}.txt", program.trim_end_matches(".java"));
     let recording = Recording { path: &stamp_path, test: "kafka_oracle" };
     let recorded = recording.load_or_record(|| {
         let table = read();
         let inputs: Vec<&str> = table.lines().map(|line| line.split("\t=>\t").next().unwrap()).collect();
-        let results = answers(&crate::dir().join("kafka").join(program), inputs.join("\n"));
+        let results = answers(&crate::dir().join("comparison/kafka").join(program), inputs.join("\n"));
         assert_eq!(results.lines().count(), inputs.len(), "{program} must print one line per input");
         let lines =
             inputs.iter().zip(results.lines()).map(|(input, result)| format!("{input}\t=>\t{result}\n"));

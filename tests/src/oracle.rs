@@ -192,7 +192,7 @@ impl Drop for Oracle {
 /// Returns the script that runs Apache Kafka, tuned for fast startup rather than long runs.
 fn broker_sh() -> Command {
     let mut command = Command::new("bash");
-    command.arg(Path::new(env!("CARGO_MANIFEST_DIR")).join("kafka/broker.sh"));
+    command.arg(Path::new(env!("CARGO_MANIFEST_DIR")).join("comparison/kafka/broker.sh"));
     command.env("KAFKA_HEAP_OPTS", "-Xms256m -Xmx512m").env("KAFKA_JVM_PERFORMANCE_OPTS", "");
     command
 }

@@ -60,48 +60,49 @@ impl Tool {
         Self::new(kafka_home().join("bin").join(format!("{name}.sh")))
     }
 
-    /// A script of `tests/clients/python`, run with the pinned Python clients.
+    /// A script of `tests/subjects/clients/python`, run with the pinned Python clients.
     #[must_use]
     pub fn python(script: &str) -> Self {
-        Self::new(cache().join("venv/bin/python")).arg(tests_dir().join("clients/python").join(script))
+        Self::new(cache().join("venv/bin/python"))
+            .arg(tests_dir().join("subjects/clients/python").join(script))
     }
 
-    /// A module of `tests/clients`, which starts its own nodes.
+    /// A module of `tests/subjects/clients`, which starts its own nodes.
     #[must_use]
     pub fn clients(module: &str) -> Self {
-        Self::module("venv", &format!("clients.{module}"))
+        Self::module("venv", &format!("subjects.clients.{module}"))
     }
 
-    /// A module of `tests/faults`, which starts its own nodes.
+    /// A module of `tests/scenarios/faults`, which starts its own nodes.
     #[must_use]
     pub fn faults(module: &str) -> Self {
-        Self::module("venv", &format!("faults.{module}"))
+        Self::module("venv", &format!("scenarios.faults.{module}"))
     }
 
-    /// A module of `tests/packaging`, which starts its own nodes, and renders the chart with the installed Helm.
+    /// A module of `tests/distribution/packaging`, which starts its own nodes, and renders the chart with the installed Helm.
     #[must_use]
     pub fn packaging(module: &str) -> Self {
-        let mut tool = Self::module("venv", &format!("packaging.{module}"));
+        let mut tool = Self::module("venv", &format!("distribution.packaging.{module}"));
         tool.command.env("HELM", cache().join("helm/bin/helm"));
         tool
     }
 
-    /// A module of `tests/progress`, which starts its own nodes.
+    /// A module of `tests/scenarios/progress`, which starts its own nodes.
     #[must_use]
     pub fn progress(module: &str) -> Self {
-        Self::module("venv", &format!("progress.{module}"))
+        Self::module("venv", &format!("scenarios.progress.{module}"))
     }
 
-    /// A module of `tests/rest`, which starts its own nodes.
+    /// A module of `tests/subjects/rest`, which starts its own nodes.
     #[must_use]
     pub fn rest(module: &str) -> Self {
-        Self::module("venv", &format!("rest.{module}"))
+        Self::module("venv", &format!("subjects.rest.{module}"))
     }
 
-    /// A module of `tests/teams`, which starts its own nodes and identity provider.
+    /// A module of `tests/subjects/teams`, which starts its own nodes and identity provider.
     #[must_use]
     pub fn teams(module: &str) -> Self {
-        Self::module("venv", &format!("teams.{module}"))
+        Self::module("venv", &format!("subjects.teams.{module}"))
     }
 
     fn module(environment: &str, name: &str) -> Self {
@@ -110,27 +111,27 @@ impl Tool {
         tool.args(["-B", "-m", &format!("tests.{name}")])
     }
 
-    /// A module of `tests/tables`, which starts its own nodes. It has its own Python packages, because Iceberg needs an older DuckDB.
+    /// A module of `tests/subjects/tables`, which starts its own nodes. It has its own Python packages, because Iceberg needs an older DuckDB.
     #[must_use]
     pub fn tables(module: &str) -> Self {
-        Self::module("lake", &format!("tables.{module}"))
+        Self::module("lake", &format!("subjects.tables.{module}"))
     }
 
-    /// A script of `tests/clients/node`, run with the pinned kafkajs.
+    /// A script of `tests/subjects/clients/node`, run with the pinned kafkajs.
     #[must_use]
     pub fn node(script: &str) -> Self {
-        let mut tool = Self::new("node").arg(tests_dir().join("clients/node").join(script));
+        let mut tool = Self::new("node").arg(tests_dir().join("subjects/clients/node").join(script));
         tool.command.env("NODE_PATH", cache().join("node/node_modules"));
         tool
     }
 
-    /// A Python program of `tests/clients/members`.
+    /// A Python program of `tests/subjects/clients/members`.
     #[must_use]
     pub fn python_member(script: &str) -> Self {
         Self::member(&cache().join("venv/bin/python")).arg(members_dir().join(script))
     }
 
-    /// A Node program of `tests/clients/members`.
+    /// A Node program of `tests/subjects/clients/members`.
     #[must_use]
     pub fn node_member(script: &str) -> Self {
         let mut tool = Self::member(Path::new("node")).arg(members_dir().join(script));
@@ -152,19 +153,19 @@ impl Tool {
         Self::member(&home.join("bin").join(format!("{name}.sh")))
     }
 
-    /// A Go program of `tests/clients/members/go`, as `install.sh` has built it.
+    /// A Go program of `tests/subjects/clients/members/go`, as `install.sh` has built it.
     #[must_use]
     pub fn go_member(name: &str) -> Self {
         Self::member(&cache().join("go/bin").join(name))
     }
 
-    /// A Rust program of `tests/clients/members/rust`, as `install.sh` has built it.
+    /// A Rust program of `tests/subjects/clients/members/rust`, as `install.sh` has built it.
     #[must_use]
     pub fn rust_member(name: &str) -> Self {
         Self::member(&cache().join("rust/debug").join(name))
     }
 
-    /// A Java program of `tests/clients/members`, by its source, with Apache Kafka's jars.
+    /// A Java program of `tests/subjects/clients/members`, by its source, with Apache Kafka's jars.
     #[must_use]
     pub fn java_member(source: &str) -> Self {
         Self::member(Path::new("java")).java_source(source)
@@ -362,7 +363,7 @@ fn tests_dir() -> &'static Path {
 }
 
 fn members_dir() -> PathBuf {
-    tests_dir().join("clients/members")
+    tests_dir().join("subjects/clients/members")
 }
 
 /// Returns the directory of Apache Kafka's jars and scripts, installing them if necessary.
@@ -377,7 +378,7 @@ pub fn kafka_home() -> &'static Path {
 
 /// Runs `kafka/setup.sh` and returns the directory in which it installed Apache Kafka.
 fn install_kafka(version: &[&str]) -> PathBuf {
-    let setup = tests_dir().join("kafka/setup.sh");
+    let setup = tests_dir().join("comparison/kafka/setup.sh");
     let output = Command::new("bash").arg(setup).args(version).output().expect("setup.sh");
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     PathBuf::from(String::from_utf8_lossy(&output.stdout).trim())

@@ -61,7 +61,7 @@ def run_and_exit(test: Callable[[], bool | None]) -> NoReturn:
 
 def kafka_home() -> Path:
     """Returns the directory of Apache Kafka's jars and scripts, installing them if necessary."""
-    return Path(subprocess.run([ROOT / "tests/kafka/setup.sh"], check=True, capture_output=True, text=True).stdout.strip())
+    return Path(subprocess.run([ROOT / "tests/comparison/kafka/setup.sh"], check=True, capture_output=True, text=True).stdout.strip())
 
 
 def free_ports(count: int) -> list[int]:

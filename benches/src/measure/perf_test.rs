@@ -18,13 +18,13 @@ pub struct PerfTools {
 }
 
 impl PerfTools {
-    /// Installs Apache Kafka with `tests/kafka/setup.sh`, unless it is cached.
+    /// Installs Apache Kafka with `tests/comparison/kafka/setup.sh`, unless it is cached.
     ///
     /// # Errors
     /// The script fails, for example without java or mvn.
     pub fn install(client_config: Option<PathBuf>) -> anyhow::Result<Self> {
         let version = std::env::var("KAFKA_VERSION").unwrap_or_else(|_| "4.4.0".to_owned());
-        let output = run(Command::new(workspace().join("tests/kafka/setup.sh")).arg(version))?;
+        let output = run(Command::new(workspace().join("tests/comparison/kafka/setup.sh")).arg(version))?;
         let home = output.lines().last().context("setup.sh printed no directory")?;
         Ok(Self { home: PathBuf::from(home), client_config })
     }

@@ -52,7 +52,7 @@ pub(super) fn kill(pid: u32) {
     }
 }
 
-/// Returns the process IDs of nodes that `tests/kafka/broker.sh` has started under `dir` but that are not
+/// Returns the process IDs of nodes that `tests/comparison/kafka/broker.sh` has started under `dir` but that are not
 /// registered yet.
 fn started_by_script(dir: &Path) -> Vec<u32> {
     let nodes = [dir.to_path_buf(), dir.join("nodes")];

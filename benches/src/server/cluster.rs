@@ -290,7 +290,7 @@ impl Drop for ClusterServers {
 /// started by then.
 fn script(dir: &Path, args: &[&str]) -> anyhow::Result<std::process::ExitStatus> {
     let mut script = Command::new("bash")
-        .arg(workspace().join("tests/kafka/broker.sh"))
+        .arg(workspace().join("tests/comparison/kafka/broker.sh"))
         .args(args)
         .env("EXTRA_CONFIG", dir.join(EXTRA_CONFIG))
         .stdin(Stdio::null())

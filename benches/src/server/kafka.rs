@@ -1,4 +1,4 @@
-//! Apache Kafka, one node, as `tests/kafka/broker.sh` runs it.
+//! Apache Kafka, one node, as `tests/comparison/kafka/broker.sh` runs it.
 
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
@@ -133,7 +133,7 @@ fn run_script(nodes: &Path, address: SocketAddr) -> anyhow::Result<(u32, Instant
     std::fs::remove_file(&pid_file).ok();
     std::fs::remove_file(nodes.join("1/server.log")).ok();
     let mut script = Command::new("bash")
-        .arg(workspace().join("tests/kafka/broker.sh"))
+        .arg(workspace().join("tests/comparison/kafka/broker.sh"))
         .arg("start")
         .arg(nodes)
         .arg(address.port().to_string())

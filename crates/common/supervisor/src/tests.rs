@@ -33,7 +33,7 @@ async fn restarts_back_off_up_to_a_limit_and_are_quick_again_after_a_healthy_run
     let bounds = [100, 200, 400, 800, 1600, 3200, 5000, 5000]
         .map(|ms| ms / 2..=ms)
         .into_iter()
-        .chain([60_050..=60_100]);
+        .chain(std::iter::once(60_050..=60_100));
     // The timer rounds up to a millisecond.
     let is_within = |(gap, bounds): (&u128, std::ops::RangeInclusive<u128>)| {
         bounds.contains(gap) || *gap == bounds.end() + 1
