@@ -8,9 +8,9 @@ from tests.distribution.docs.pages import ROOT
 from tests.distribution.docs.pages import find_block as block
 from tests.distribution.docs.production import NODES, SECURED, configure_secured_nodes
 from tests.distribution.docs.session import Failure, Session
-from tests.support.nodes import kafka_home
 from tests.subjects.teams.provider import Provider
 from tests.subjects.teams.shared import request
+from tests.support.nodes import kafka_home
 
 RECIPE = "teams.md#set-it-up"
 APPLICATIONS = "teams.md#applications"

@@ -9,7 +9,13 @@ from typing import Any
 from confluent_kafka import OFFSET_BEGINNING, Consumer, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic  # type: ignore[attr-defined]
 
-from tests.distribution.kubernetes.support import TIMEOUT_SECONDS, Json, background, say, until
+from tests.distribution.kubernetes.support import (
+    TIMEOUT_SECONDS,
+    Json,
+    background,
+    say,
+    until,
+)
 
 PARTITIONS = 6
 RECORDS_PER_SECOND = 20

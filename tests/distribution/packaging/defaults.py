@@ -15,8 +15,9 @@ from collections.abc import Callable
 from enum import Enum
 from typing import Any
 
-from ..support import wire
-from ..support.nodes import run_and_exit
+from tests.support import wire
+from tests.support.nodes import run_and_exit
+
 from . import deployments
 from .deployments import Deployment
 from .hosts import Host, Network

@@ -14,7 +14,8 @@ from typing import Any
 
 import yaml
 
-from ..support.nodes import ROOT
+from tests.support.nodes import ROOT
+
 from .chart import render
 from .hosts import BINARY, Host, Network
 

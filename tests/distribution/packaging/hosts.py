@@ -15,8 +15,8 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Self
 
-from ..faults.namespaces import Namespace
-from ..support.nodes import OTTLA, until
+from tests.scenarios.faults.namespaces import Namespace
+from tests.support.nodes import OTTLA, until
 
 BINARY = "/usr/local/bin/ottla"
 USER = 1000

@@ -2,7 +2,8 @@
 
 from pathlib import Path
 
-from ..support.nodes import run_and_exit
+from tests.support.nodes import run_and_exit
+
 from .hosts import BINARY, Host, Network
 
 DEFAULT_DIR = "/var/lib/kafka/data"

@@ -6,7 +6,7 @@ import subprocess
 import threading
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
-from ..support.nodes import Cluster, run_and_exit, until
+from tests.support.nodes import Cluster, run_and_exit, until
 
 KEY_ID = "KEYFROMLOOPBACK"
 CREDENTIALS = {"AccessKeyId": KEY_ID, "SecretAccessKey": "secret", "Token": "token", "Expiration": "2100-01-01T00:00:00Z"}

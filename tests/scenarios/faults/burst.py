@@ -19,8 +19,9 @@ from pathlib import Path
 
 from confluent_kafka import KafkaError, Message, Producer
 
-from ..support.nodes import Cluster, read_all, run_and_exit, until
-from ..support.volume import mounted_volume
+from tests.support.nodes import Cluster, read_all, run_and_exit, until
+from tests.support.volume import mounted_volume
+
 from .disk import enter_private_mount_namespace
 
 MB_PER_S = 10

@@ -11,7 +11,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-from ..support.nodes import until
+from tests.support.nodes import until
 
 # FS_IOC_SHUTDOWN with the flag NOLOGFLUSH, as `xfs_io -x -c shutdown` sends it. Both ext4 and XFS support it.
 SHUTDOWN, NO_LOG_FLUSH = 0x8004587D, 2

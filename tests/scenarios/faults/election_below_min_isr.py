@@ -5,7 +5,7 @@ import threading
 
 from confluent_kafka import Consumer, Producer, TopicPartition
 
-from ..support.nodes import Cluster, read_all, run_and_exit, until, write_one_by_one
+from tests.support.nodes import Cluster, read_all, run_and_exit, until, write_one_by_one
 
 
 def high_watermark(bootstrap: str, topic: str) -> int:

@@ -10,8 +10,9 @@ import subprocess
 import sys
 import time
 
-from ..support import wire
-from ..support.nodes import Cluster, read_all, run_and_exit, until, write_one_by_one
+from tests.support import wire
+from tests.support.nodes import Cluster, read_all, run_and_exit, until, write_one_by_one
+
 from .damage.operator_trials import ELECTION_SECONDS, copy_visible_files
 
 INTACT, EMPTIED, LAGGING = 0, 1, 2

@@ -8,7 +8,8 @@ import subprocess
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 
-from ..support.nodes import Cluster, read_all, run_and_exit, until, write_one_by_one
+from tests.support.nodes import Cluster, read_all, run_and_exit, until, write_one_by_one
+
 from .disk import Disk, change_boot_id, enter_private_mount_namespace, unmount
 
 

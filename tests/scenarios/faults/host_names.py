@@ -12,8 +12,9 @@ from functools import partial
 
 from confluent_kafka import Producer
 
-from ..support import wire
-from ..support.nodes import run_and_exit, until
+from tests.support import wire
+from tests.support.nodes import run_and_exit, until
+
 from .named_cluster import NAME_SERVERS, NamedCluster, host_name
 from .namespaces import BROKER_PORT, ip_address
 from .network import REJECT, run_workloads, wait_for_recovery

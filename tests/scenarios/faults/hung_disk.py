@@ -19,7 +19,8 @@ from pathlib import Path
 
 from confluent_kafka import Consumer, KafkaError, Producer, TopicPartition
 
-from ..support.nodes import OTTLA, Cluster, until
+from tests.support.nodes import OTTLA, Cluster, until
+
 from .disk import Disk, enter_private_mount_namespace
 
 NODE, PARTITIONS, MIRRORED = 2, 4, 12

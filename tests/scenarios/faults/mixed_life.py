@@ -18,7 +18,7 @@ from typing import Any
 
 from confluent_kafka import OFFSET_BEGINNING, Consumer, Producer, TopicPartition
 
-from ..support.nodes import OTTLA, Cluster, free_ports, run_and_exit, until
+from tests.support.nodes import OTTLA, Cluster, free_ports, run_and_exit, until
 
 CONTAINER_MIB = 256
 PATIENCE_S = 400

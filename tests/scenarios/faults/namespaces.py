@@ -15,8 +15,8 @@ import sys
 from collections.abc import Callable, Iterable, Mapping
 from pathlib import Path
 
-from ..support import wire
-from ..support.nodes import Cluster
+from tests.support import wire
+from tests.support.nodes import Cluster
 
 CLIENT = 249
 BROKER_PORT, CONTROLLER_PORT, METRICS_PORT, REGISTRY_PORT = 9092, 9093, 9644, 8081

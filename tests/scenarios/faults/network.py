@@ -20,7 +20,8 @@ from collections.abc import Callable
 from itertools import pairwise
 from typing import NamedTuple
 
-from ..support.nodes import IS_KAFKA, OTTLA, until
+from tests.support.nodes import IS_KAFKA, OTTLA, until
+
 from . import network_workloads as workloads
 from .namespaces import BROKER_PORT, CLIENT, CONTROLLER_PORT, RoutedCluster
 

@@ -26,8 +26,9 @@ from confluent_kafka import (
     TopicPartition,
 )
 
-from ..support import wire
-from ..support.nodes import kafka_home, read_all, until
+from tests.support import wire
+from tests.support.nodes import kafka_home, read_all, until
+
 from .namespaces import REGISTRY_PORT, RoutedCluster, ip_address
 
 # Short timeouts, so that a client retries and reconnects during a fault.

@@ -2,7 +2,8 @@
 
 from confluent_kafka import Producer
 
-from ..support.nodes import Cluster, read_all, run_and_exit
+from tests.support.nodes import Cluster, read_all, run_and_exit
+
 from . import seccomp
 
 RECORDS = 100_000

@@ -11,7 +11,8 @@ from dataclasses import dataclass, replace
 from itertools import cycle
 from pathlib import Path
 
-from ..support.nodes import Cluster
+from tests.support.nodes import Cluster
+
 from . import seccomp
 from .disk import Disk, change_boot_id
 from .volatile_disk import DriveOptions, VolatileDisk

@@ -19,8 +19,8 @@ from confluent_kafka import (
 )
 from confluent_kafka.admin import AdminClient, NewTopic
 
-from ..support import wire
-from ..support.nodes import OTTLA, Cluster, read_all
+from tests.support import wire
+from tests.support.nodes import OTTLA, Cluster, read_all
 
 PARTITIONS = 3
 PAUSE_SECONDS = 0.03

@@ -24,7 +24,8 @@ from itertools import cycle
 
 from confluent_kafka import KafkaException
 
-from ..support.nodes import run_and_exit, until
+from tests.support.nodes import run_and_exit, until
+
 from . import power_cut_workloads as workloads
 from .disk import enter_private_mount_namespace
 from .power_cut_clusters import ClusterOnDisks, ClusterOnVolatileDrives, Machines

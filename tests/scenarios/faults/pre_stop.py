@@ -6,7 +6,8 @@ import socket
 import subprocess
 import sys
 
-from ..support.nodes import OTTLA, run_and_exit, until
+from tests.support.nodes import OTTLA, run_and_exit, until
+
 from .named_cluster import NamedCluster
 from .namespaces import CLIENT, ip_address
 

@@ -9,7 +9,7 @@ import sys
 
 from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 
-from ..support.nodes import Cluster, read_all, until
+from tests.support.nodes import Cluster, read_all, until
 
 
 class ClientLog:

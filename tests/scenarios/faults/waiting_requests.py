@@ -12,9 +12,9 @@ import urllib.request
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 
-from ..support import wire
-from ..support.nodes import Cluster, free_ports, run_and_exit, until
-from ..support.wire import array, string
+from tests.support import wire
+from tests.support.nodes import Cluster, free_ports, run_and_exit, until
+from tests.support.wire import array, string
 
 FETCH, OFFSET_COMMIT, FIND_COORDINATOR, JOIN_GROUP, SYNC_GROUP, DELETE_RECORDS = 1, 8, 10, 11, 14, 21
 CONTROLLER, LEADER, FOLLOWER = 0, 1, 2

@@ -4,7 +4,8 @@ import signal
 import subprocess
 import sys
 
-from ..support.nodes import Cluster, read_all, run_and_exit, write_one_by_one
+from tests.support.nodes import Cluster, read_all, run_and_exit, write_one_by_one
+
 from . import seccomp
 
 

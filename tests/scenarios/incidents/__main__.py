@@ -7,8 +7,9 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import nullcontext
 from functools import partial
 
-from ..faults.disk import enter_private_mount_namespace
-from ..support.nodes import Cluster, run_and_exit
+from tests.scenarios.faults.disk import enter_private_mount_namespace
+from tests.support.nodes import Cluster, run_and_exit
+
 from . import brokers, groups, healthy, producers
 from .clusters import FragileCluster, SecuredCluster
 from .stage import Stage, repeating

@@ -8,7 +8,8 @@ from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
-from ..support.nodes import until
+from tests.support.nodes import until
+
 from .clusters import CONNECTIONS_MAX, FragileCluster
 from .stage import TIMEOUT_S, Stage
 

@@ -4,8 +4,8 @@ import subprocess
 import time
 from pathlib import Path
 
-from ..faults.disk import Disk
-from ..support.nodes import Cluster, free_ports
+from tests.scenarios.faults.disk import Disk
+from tests.support.nodes import Cluster, free_ports
 
 CONNECTIONS_MAX = 200
 

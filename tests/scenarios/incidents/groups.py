@@ -10,7 +10,8 @@ from typing import Any
 
 from confluent_kafka import Producer
 
-from ..support.nodes import until
+from tests.support.nodes import until
+
 from .stage import OLD_S, TIMEOUT_S, Finding, Stage, ago, old
 
 

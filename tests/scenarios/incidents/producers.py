@@ -10,7 +10,8 @@ from typing import Any
 
 from confluent_kafka import Consumer, KafkaException, Producer
 
-from ..support.nodes import until
+from tests.support.nodes import until
+
 from .clusters import SecuredCluster
 from .stage import TIMEOUT_S, Stage, repeating
 

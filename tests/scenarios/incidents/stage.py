@@ -14,7 +14,7 @@ from typing import Any
 
 from confluent_kafka import Consumer, KafkaException, Message, Producer
 
-from ..support.nodes import OTTLA, Cluster, kafka_home, until
+from tests.support.nodes import OTTLA, Cluster, kafka_home, until
 
 TIMEOUT_S = 420
 # Records of this age make a group far behind as soon as it is overdue.

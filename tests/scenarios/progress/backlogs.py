@@ -2,7 +2,8 @@
 
 from collections.abc import Callable
 
-from ..support.nodes import Cluster
+from tests.support.nodes import Cluster
+
 from .transfers import (
     LOCAL_COST_MAX,
     MB,

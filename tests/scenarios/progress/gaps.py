@@ -4,7 +4,8 @@ import time
 
 from confluent_kafka import Producer, TopicPartition
 
-from ..support.nodes import Cluster, run_and_exit, until
+from tests.support.nodes import Cluster, run_and_exit, until
+
 from .link import ROUND_TRIP_S, Link
 from .pipelined import FETCH, SMALL, TOPIC, DistantPair, Scenario, has_records
 from .transfers import COST_MAX, STALL_S, log_bytes, ottla

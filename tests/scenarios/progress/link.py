@@ -9,7 +9,8 @@ import time
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 
-from ..support.wire import Address, host_port
+from tests.support.wire import Address, host_port
+
 from .gate import Gate
 
 ROUND_TRIP_S = 0.07

@@ -5,8 +5,9 @@ import json
 import socket
 from collections.abc import Iterator
 
-from ..support import wire
-from ..support.nodes import Cluster, until
+from tests.support import wire
+from tests.support.nodes import Cluster, until
+
 from .link import Exchange, Link, frames
 from .transfers import COST_MAX, MB, STALL_S, Backlog, follow, log_bytes, ottla
 

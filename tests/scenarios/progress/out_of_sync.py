@@ -1,6 +1,7 @@
 """A forgotten throttle keeps a restarted follower out of the ISR. `ottla doctor` says so until the throttle is removed."""
 
-from ..support.nodes import Cluster, run_and_exit, until
+from tests.support.nodes import Cluster, run_and_exit, until
+
 from .transfers import MB, STALL_S, Backlog, ottla
 
 RATE = "follower.replication.throttled.rate"

@@ -6,7 +6,8 @@ from collections.abc import Iterator
 
 from confluent_kafka import Consumer, Producer, TopicPartition
 
-from ..support.nodes import Cluster, free_ports, run_and_exit, until
+from tests.support.nodes import Cluster, free_ports, run_and_exit, until
+
 from .link import Exchange, Link
 
 TOPIC, FETCH, TIMEOUT_S = "orders", 1, 120

@@ -10,8 +10,9 @@ import time
 from collections.abc import Iterator
 from pathlib import Path
 
-from ..support import wire
-from ..support.nodes import Cluster, until
+from tests.support import wire
+from tests.support.nodes import Cluster, until
+
 from .transfers import (
     COST_MAX,
     LOCAL_COST_MAX,

@@ -2,7 +2,8 @@
 
 import time
 
-from ..support.nodes import Cluster, until
+from tests.support.nodes import Cluster, until
+
 from .transfers import MB, Backlog, ottla
 
 RATE = "leader.replication.throttled.rate"

@@ -9,7 +9,8 @@ from typing import Any
 import duckdb
 from confluent_kafka import Producer
 
-from ..support.nodes import Cluster, until
+from tests.support.nodes import Cluster, until
+
 from .bucket import Bucket
 from .transfers import COST_MAX, MB, STALL_S, ottla, restart
 

@@ -5,7 +5,8 @@ import sys
 from collections.abc import Callable
 from functools import partial
 
-from ..support.nodes import Cluster, until
+from tests.support.nodes import Cluster, until
+
 from .bucket import Bucket
 from .transfers import COST_MAX, MB, Backlog, costing, log_bytes, ottla, restart
 

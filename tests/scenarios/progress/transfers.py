@@ -15,7 +15,7 @@ from confluent_kafka import (
     TopicPartition,
 )
 
-from ..support.nodes import OTTLA, Cluster
+from tests.support.nodes import OTTLA, Cluster
 
 MB = 1_000_000
 VALUE = b"x" * 4_000

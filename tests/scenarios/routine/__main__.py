@@ -4,7 +4,8 @@ import argparse
 from contextlib import closing
 from functools import partial
 
-from ..support.nodes import IS_KAFKA, run_and_exit
+from tests.support.nodes import IS_KAFKA, run_and_exit
+
 from . import operations, securing
 from .clients import CLIENTS
 from .cluster import RackCluster

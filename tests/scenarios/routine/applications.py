@@ -25,8 +25,9 @@ from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from typing import IO
 
-from ..clients.aged.programs import CACHE
-from ..support.nodes import ROOT, kafka_home
+from tests.subjects.clients.aged.programs import CACHE
+from tests.support.nodes import ROOT, kafka_home
+
 from .clients import UNPARTITIONED_ROLES, Client
 from .cluster import IDLE_GROUPS, PARTITIONS, RACK, RackCluster, write_properties
 

@@ -5,7 +5,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
-from ..clients.aged.programs import CACHE
+from tests.subjects.clients.aged.programs import CACHE
 
 PROGRAMS = Path(__file__).resolve().with_name("programs")
 GO, RUST = CACHE / "go/bin/routine", CACHE / "rust/debug/routine"

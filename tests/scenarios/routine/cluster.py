@@ -6,9 +6,9 @@ import subprocess
 from collections import defaultdict
 from pathlib import Path
 
-from ..docs.ports import free_ports
-from ..support import wire
-from ..support.nodes import OTTLA, Cluster, until
+from tests.distribution.docs.ports import free_ports
+from tests.support import wire
+from tests.support.nodes import OTTLA, Cluster, until
 
 # The limit of every wait for the cluster. Only a failure reaches it.
 TIMEOUT_S = 300

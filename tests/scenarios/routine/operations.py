@@ -2,7 +2,8 @@
 
 import time
 
-from ..support.nodes import until
+from tests.support.nodes import until
+
 from .cluster import NEW_NODE, PARTITIONS, RACK_NODE, TIMEOUT_S, WAIT
 from .judge import Judge
 

@@ -7,9 +7,10 @@ import urllib.error
 import urllib.request
 from functools import partial
 
-from ..docs.pages import find_block
-from ..support import wire
-from ..support.nodes import until
+from tests.distribution.docs.pages import find_block
+from tests.support import wire
+from tests.support.nodes import until
+
 from .applications import USER
 from .cluster import TIMEOUT_S, RackCluster
 from .judge import Judge

@@ -10,7 +10,8 @@ import argparse
 import itertools
 import resource
 
-from ..support.nodes import run_and_exit
+from tests.support.nodes import run_and_exit
+
 from .cluster import RackedCluster
 from .report import Report
 from .scenario import Scenario

@@ -12,8 +12,9 @@ from collections.abc import Callable
 from contextlib import closing
 from functools import partial
 
-from ..support import wire
-from ..support.nodes import Cluster, free_ports, until
+from tests.support import wire
+from tests.support.nodes import Cluster, free_ports, until
+
 from .usage import MIB, Meter
 
 CONTROLLERS, REPLICAS, MIN_ISR = 3, 3, 2

@@ -14,7 +14,8 @@ from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from pathlib import Path
 
-from ..support.nodes import OTTLA, Cluster, run_and_exit
+from tests.support.nodes import OTTLA, Cluster, run_and_exit
+
 from . import defaults, inherited
 from .cluster import MixedCluster
 from .features.access import Access

@@ -5,9 +5,9 @@ import subprocess
 from pathlib import Path
 from typing import Any
 
-from ..progress.link import Link
-from ..support import wire
-from ..support.nodes import Cluster, free_ports
+from tests.scenarios.progress.link import Link
+from tests.support import wire
+from tests.support.nodes import Cluster, free_ports
 
 # The limit of every wait. Only a failure reaches it.
 TIMEOUT_S = 180

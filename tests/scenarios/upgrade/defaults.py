@@ -5,8 +5,8 @@ import threading
 from collections import Counter
 from pathlib import Path
 
-from ..support import wire
-from ..support.nodes import Cluster, read_all, until
+from tests.support import wire
+from tests.support.nodes import Cluster, read_all, until
 
 NOT_ENOUGH_REPLICAS = (19, 20)
 # By topic, its replicas. Node 0 is the controller.

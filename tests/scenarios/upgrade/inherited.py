@@ -6,7 +6,7 @@ from pathlib import Path
 
 from confluent_kafka.admin import AdminClient, ConfigResource
 
-from ..support.nodes import Cluster
+from tests.support.nodes import Cluster
 
 DAY_MS = 86_400_000
 TABLE = {"ottla.table.mode": "append", "ottla.table.value": "string"}

@@ -5,8 +5,15 @@ import threading
 from collections.abc import Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
 
-from ..faults.power_cut_workloads import Commits, Moves, Records, Trims, Workload
-from ..support.nodes import Cluster
+from tests.scenarios.faults.power_cut_workloads import (
+    Commits,
+    Moves,
+    Records,
+    Trims,
+    Workload,
+)
+from tests.support.nodes import Cluster
+
 from .checks import eventually
 from .cluster import MixedCluster
 from .workloads.aging import Compaction, Expiry, Tiering

@@ -5,7 +5,8 @@ import os
 import sys
 import threading
 
-from ..support.nodes import Cluster
+from tests.support.nodes import Cluster
+
 from .cluster import TIMEOUT_S
 
 LIMIT_S = 4 * TIMEOUT_S

@@ -23,9 +23,9 @@ from pathlib import Path
 
 from tests.distribution.docs import usage
 from tests.distribution.docs.session import Failure, Session
-from tests.support.nodes import OTTLA, run_and_exit
 from tests.scenarios.verbs.scenarios import ALONE, SHARED, Scenario, check_coverage
 from tests.scenarios.verbs.stage import ADMIN, Scene, Stage
+from tests.support.nodes import OTTLA, run_and_exit
 
 # The operation that shows the same resource, but allows no change.
 WEAKER = {"AlterConfigs": "DescribeConfigs"} | dict.fromkeys(["Read", "Write", "Create", "Delete", "Alter"], "Describe")

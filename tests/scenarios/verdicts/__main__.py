@@ -15,7 +15,8 @@ from pathlib import Path
 import zstandard
 from confluent_kafka import Producer
 
-from ..support.nodes import Cluster, kafka_home, run_and_exit
+from tests.support.nodes import Cluster, kafka_home, run_and_exit
+
 from . import judge
 from .applications import Application, generate
 from .judge import Finding

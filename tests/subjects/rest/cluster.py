@@ -10,8 +10,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from ..docs.ports import free_ports
-from ..support.nodes import Cluster, until
+from tests.distribution.docs.ports import free_ports
+from tests.support.nodes import Cluster, until
 
 # The limit of every wait. Only a failure reaches it.
 TIMEOUT_S = 240

@@ -17,7 +17,8 @@ import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 
-from ..support.nodes import read_all, run_and_exit, until
+from tests.support.nodes import read_all, run_and_exit, until
+
 from .cluster import TIMEOUT_S, V2_JSON, HttpCluster, call, running
 from .worker import GROUP, TOPIC
 

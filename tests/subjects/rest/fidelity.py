@@ -28,7 +28,8 @@ from google.protobuf import (
     text_format,
 )
 
-from ..support.nodes import kafka_home, read_all, run_and_exit
+from tests.support.nodes import kafka_home, read_all, run_and_exit
+
 from .cluster import TIMEOUT_S, HttpCluster, call
 
 CACHE = Path(os.environ.get("OTTLA_CACHE", Path.home() / ".cache/ottla"))

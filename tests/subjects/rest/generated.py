@@ -7,7 +7,8 @@ import os
 import subprocess
 import sys
 
-from ..support.nodes import run_and_exit
+from tests.support.nodes import run_and_exit
+
 from .cluster import HttpCluster, call
 
 # A request that fits the description can still name a missing topic or break a schema, so `positive_data_acceptance` does not apply.

@@ -11,7 +11,8 @@ from typing import Any
 
 from confluent_kafka import Producer, ShareConsumer
 
-from ..support.nodes import run_and_exit, until
+from tests.support.nodes import run_and_exit, until
+
 from .cluster import TIMEOUT_S, HttpCluster, Response, call
 
 SETTINGS = {"group.share.min.record.lock.duration.ms": 1000, "ottla.registry.listener": "127.0.0.1:0"}

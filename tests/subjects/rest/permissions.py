@@ -34,7 +34,8 @@ from confluent_kafka.admin import (
 from kafka import KafkaConsumer, TopicPartition
 from kafka.errors import TopicAuthorizationFailedError
 
-from ..support.nodes import run_and_exit, until
+from tests.support.nodes import run_and_exit, until
+
 from .cluster import TIMEOUT_S, V2_JSON, HttpCluster, Response, call
 
 USERS = ["alice", "bob"]

@@ -10,7 +10,8 @@ import json
 import socket
 import time
 
-from ..support.nodes import read_all, run_and_exit, until
+from tests.support.nodes import read_all, run_and_exit, until
+
 from .cluster import TIMEOUT_S, V2_JSON, HttpCluster, is_listening, running
 from .failover import SETTINGS
 

@@ -17,7 +17,8 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
 
-from ..support.nodes import free_ports, kafka_home, until
+from tests.support.nodes import free_ports, kafka_home, until
+
 from .lake import Lake
 from .postgres_types import PRELUDE, TYPES, Type
 from .servers import jars, running

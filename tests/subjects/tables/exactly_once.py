@@ -14,7 +14,8 @@ import time
 from confluent_kafka import KafkaException, Producer
 from confluent_kafka.schema_registry.avro import AvroDeserializer
 
-from ..support.nodes import read_all, until
+from tests.support.nodes import read_all, until
+
 from .lake import Lake, assert_same, place
 from .servers import LossyProxy, rest_catalog, s3_store
 from .values import avro, context, record

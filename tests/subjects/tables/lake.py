@@ -15,7 +15,7 @@ import duckdb
 import pyarrow
 from confluent_kafka.schema_registry import SchemaRegistryClient
 
-from ..support.nodes import OTTLA, Cluster, free_ports, until
+from tests.support.nodes import OTTLA, Cluster, free_ports, until
 
 Row = dict[str, Any]
 

@@ -12,7 +12,8 @@ import pyarrow.parquet
 from confluent_kafka import KafkaError, KafkaException, TopicPartition
 from confluent_kafka.admin import AdminClient
 
-from ..support.nodes import until
+from tests.support.nodes import until
+
 from .lake import Lake, Row
 from .values import avro, record, write
 

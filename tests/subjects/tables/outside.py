@@ -16,7 +16,8 @@ from typing import Any
 from confluent_kafka import Producer
 from confluent_kafka.schema_registry import SchemaRegistryClient
 
-from ..support.nodes import OTTLA, free_ports, read_all, until
+from tests.support.nodes import OTTLA, free_ports, read_all, until
+
 from .lake import Lake, assert_same, place
 from .servers import HERE, jars, rest_catalog
 from .values import every_type

@@ -11,7 +11,8 @@ from pathlib import Path
 
 from confluent_kafka import Producer
 
-from ..support.nodes import OTTLA, read_all, until
+from tests.support.nodes import OTTLA, read_all, until
+
 from .lake import Lake, assert_same
 from .values import avro, record
 

@@ -14,7 +14,8 @@ from pathlib import Path
 
 from pyarrow.fs import S3FileSystem
 
-from ..support.nodes import free_ports
+from tests.support.nodes import free_ports
+
 from .lake import await_http
 
 CACHE = Path(os.environ.get("OTTLA_CACHE", Path.home() / ".cache/ottla"))

@@ -5,7 +5,8 @@ import json
 import subprocess
 from pathlib import Path
 
-from ..support.nodes import OTTLA
+from tests.support.nodes import OTTLA
+
 from .lake import Lake
 
 SPELLINGS = Path(__file__).parents[3] / "crates/common/values/spellings.tsv"

@@ -18,7 +18,8 @@ from confluent_kafka.schema_registry.protobuf import ProtobufSerializer
 from confluent_kafka.serialization import MessageField, SerializationContext
 from pyiceberg.expressions import EqualTo
 
-from ..support.nodes import until
+from tests.support.nodes import until
+
 from . import generated
 from .lake import Lake, Row, assert_same, stored
 

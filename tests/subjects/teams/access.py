@@ -8,7 +8,8 @@ import time
 
 from confluent_kafka import KafkaError, Producer
 
-from ..support.nodes import OTTLA, until
+from tests.support.nodes import OTTLA, until
+
 from .provider import Provider
 from .shared import SharedCluster, Shell, request
 

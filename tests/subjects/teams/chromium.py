@@ -7,7 +7,7 @@ import subprocess
 import tempfile
 from typing import Any, Self
 
-from ..support.nodes import until
+from tests.support.nodes import until
 
 START = (
     "exec chromium --headless=new --no-sandbox --disable-gpu --disable-dev-shm-usage --no-first-run --disable-background-networking --no-proxy-server "

@@ -22,7 +22,8 @@ from confluent_kafka.admin import (
     ResourceType,
 )
 
-from ..support.nodes import kafka_home
+from tests.support.nodes import kafka_home
+
 from .provider import Provider
 from .shared import SharedCluster
 

@@ -22,8 +22,9 @@ from confluent_kafka.admin import (
     ResourceType,
 )
 
-from ..support import wire
-from ..support.nodes import Cluster, run_and_exit, until
+from tests.support import wire
+from tests.support.nodes import Cluster, run_and_exit, until
+
 from .shared import Shell
 
 DAY = "86400000"

@@ -7,7 +7,8 @@ import urllib.request
 from concurrent.futures import ThreadPoolExecutor
 from urllib.parse import parse_qsl, urlsplit
 
-from ..support.nodes import ROOT, free_ports, until
+from tests.support.nodes import ROOT, free_ports, until
+
 from .hosted_mocks import Auth0, Cognito, Entra, Google, Hosted, Okta
 from .shared import SharedCluster, Shell, request
 from .sign_on import ORIGIN, Browser

@@ -7,7 +7,7 @@ import subprocess
 from collections.abc import Mapping
 from dataclasses import dataclass
 
-from ..support.nodes import OTTLA, Cluster, free_ports, until
+from tests.support.nodes import OTTLA, Cluster, free_ports, until
 
 OAUTH = ["-X", "security.protocol=SASL_PLAINTEXT", "-X", "sasl.mechanism=OAUTHBEARER"]
 

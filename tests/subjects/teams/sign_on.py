@@ -5,7 +5,8 @@ import json
 import time
 from urllib.parse import urlsplit
 
-from ..support.nodes import until
+from tests.support.nodes import until
+
 from .provider import Provider
 from .shared import Response, SharedCluster, Shell, request
 

@@ -18,7 +18,8 @@ import time
 from collections import Counter
 from collections.abc import Iterable
 
-from ...support.nodes import run_and_exit
+from tests.support.nodes import run_and_exit
+
 from ..disk import enter_private_mount_namespace
 from .cluster import SweepCluster
 from .file_trials import LOG_DAMAGES, PartitionFiles, node_trials

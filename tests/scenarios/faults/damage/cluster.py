@@ -8,7 +8,8 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
-from ...support.nodes import Cluster
+from tests.support.nodes import Cluster
+
 from ..disk import Disk, change_boot_id
 from . import requests
 from .ledger import TOPICS, Log, logs_of

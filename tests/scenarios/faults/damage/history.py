@@ -7,7 +7,8 @@ from itertools import count
 
 from confluent_kafka import KafkaError, Message, Producer
 
-from ...support.nodes import until
+from tests.support.nodes import until
+
 from . import requests
 from .cluster import TRANSACTION_TIMEOUT_MS, VICTIM, SweepCluster
 from .ledger import (

@@ -7,8 +7,9 @@ import time
 from collections.abc import Iterator
 from pathlib import Path
 
-from ...support import wire
-from ...support.nodes import read_all, until
+from tests.support import wire
+from tests.support.nodes import read_all, until
+
 from . import requests
 from .cluster import VICTIM
 from .files import METADATA_LOG, segments

@@ -6,7 +6,8 @@ import time
 from collections.abc import Iterator
 from pathlib import Path
 
-from ...support.nodes import until
+from tests.support.nodes import until
+
 from . import doctor
 from .checks import Checks
 from .cluster import VICTIM, copy

@@ -3,8 +3,9 @@
 import struct
 from collections.abc import Iterator
 
-from ...support import wire
-from ...support.nodes import Cluster
+from tests.support import wire
+from tests.support.nodes import Cluster
+
 from .ledger import Log
 
 LIST_OFFSETS, OFFSET_COMMIT, OFFSET_FETCH, DELETE_RECORDS, INIT_PRODUCER_ID, ELECT_LEADERS = 2, 8, 9, 21, 22, 43

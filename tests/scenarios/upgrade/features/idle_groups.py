@@ -4,7 +4,8 @@ import struct
 
 from confluent_kafka import Consumer, TopicPartition
 
-from ...support import wire
+from tests.support import wire
+
 from ..checks import eventually
 from ..cluster import DAY_MS, SPREAD, TIMEOUT_S
 from .base import Feature

@@ -2,7 +2,8 @@
 
 from confluent_kafka import Consumer, Producer, TopicPartition
 
-from ...support.nodes import read_all
+from tests.support.nodes import read_all
+
 from ..checks import eventually
 from ..cluster import DAY_MS, SPREAD, TIMEOUT_S
 from .base import Feature

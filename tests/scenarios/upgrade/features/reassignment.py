@@ -1,7 +1,8 @@
 """A replica move that a throttle keeps unfinished during each restart."""
 
-from ...progress.transfers import MB, Backlog
-from ...support.nodes import read_all
+from tests.scenarios.progress.transfers import MB, Backlog
+from tests.support.nodes import read_all
+
 from ..checks import eventually
 from .base import Feature
 

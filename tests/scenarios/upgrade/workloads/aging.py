@@ -2,7 +2,13 @@
 
 from collections.abc import Iterator
 
-from ...faults.power_cut_workloads import PARTITIONS, Compacted, Records, Retention
+from tests.scenarios.faults.power_cut_workloads import (
+    PARTITIONS,
+    Compacted,
+    Records,
+    Retention,
+)
+
 from ..checks import eventually
 from ..cluster import DAY_MS, MixedCluster
 

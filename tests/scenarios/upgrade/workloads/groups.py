@@ -5,8 +5,9 @@ from collections.abc import Iterator
 
 from confluent_kafka import Consumer, KafkaException
 
-from ...faults.power_cut_workloads import Records, number_in
-from ...support.nodes import until
+from tests.scenarios.faults.power_cut_workloads import Records, number_in
+from tests.support.nodes import until
+
 from ..checks import eventually
 from ..cluster import DAY_MS, TIMEOUT_S, MixedCluster
 

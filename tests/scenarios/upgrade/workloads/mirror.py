@@ -2,9 +2,10 @@
 
 from collections.abc import Iterator
 
-from ...faults.power_cut_workloads import PARTITIONS, Records
-from ...progress.transfers import ottla
-from ...support.nodes import Cluster, read_all
+from tests.scenarios.faults.power_cut_workloads import PARTITIONS, Records
+from tests.scenarios.progress.transfers import ottla
+from tests.support.nodes import Cluster, read_all
+
 from ..checks import assert_refused, eventually
 from ..cluster import MixedCluster
 

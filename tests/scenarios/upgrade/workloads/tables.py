@@ -9,7 +9,8 @@ from typing import Any
 import duckdb
 import fastavro
 
-from ...faults.power_cut_workloads import PARTITIONS, Records, number_in
+from tests.scenarios.faults.power_cut_workloads import PARTITIONS, Records, number_in
+
 from ..checks import eventually
 from ..cluster import MixedCluster
 

@@ -1,6 +1,6 @@
 """Short transactions that commit or abort."""
 
-from ...faults.power_cut_workloads import Transactions
+from tests.scenarios.faults.power_cut_workloads import Transactions
 
 
 class SettledTransactions(Transactions):

@@ -12,7 +12,11 @@ import re
 import subprocess
 from pathlib import Path
 
-from tests.subjects.clients.aged.aging import CLEANER_PAUSED, FAST_AGING, wait_until_removed
+from tests.subjects.clients.aged.aging import (
+    CLEANER_PAUSED,
+    FAST_AGING,
+    wait_until_removed,
+)
 from tests.subjects.clients.aged.broker import OFFSET_FETCH, TOPIC, Broker, partition
 from tests.subjects.clients.aged.programs import CACHE
 from tests.subjects.clients.aged.writer import Writer
