@@ -68,7 +68,7 @@ def main() -> None:
         files = licence_files(package)
         if not files:
             if "Apache-2.0" not in re.split(r" OR |\s*/\s*", licence) or " AND " in licence:
-                sys.exit(f"failed to collect notices: {title} has no licence file; add that of its repository to {REPOSITORY_LICENCES}")
+                sys.exit(f"failed to collect notices: {title} has no licence file; ask its authors to include one, or use another crate")
             lines.append("\nThis crate ships no licence file. Ottla uses it under Apache-2.0; see LICENSE for the text.")
         for name, text in files.items():
             key = " ".join(text.split())

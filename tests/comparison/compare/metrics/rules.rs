@@ -45,7 +45,7 @@ const RULES: &[(&str, Rule)] = &[
         r#"(traffic|return) . .*_count\{request="(Produce|DeleteRecords|EndTxn|JoinGroup|SyncGroup)""#,
         Within(2.0, 0.0),
     ),
-    (r#"[ac] .*_count\{request="FetchConsumer""#, Within(0.0, 0.0)),
+    (r#" [ac] .*_count\{request="FetchConsumer""#, Within(0.0, 0.0)),
     (r#"_count\{request="Fetch(Consumer|Follower)""#, Positive),
     (r#"traffic b .*timems\{.*request="(Produce|Fetch|FetchConsumer|FetchFollower)""#, Present),
     ("(?i)requestmetrics", Unrelated),
