@@ -93,9 +93,9 @@ impl Check<'_> {
         for field in reader.own_fields() {
             let (path, number) = (path(reader, field), field.number);
             let written = own_field(writer, number);
-            if field.is_required() && written.is_none_or(|written| written.oneof.is_some()) {
+            if field.is_required() && written.is_none() {
                 let description =
-                    format!("the reader requires field {number}, which the writer does not always set");
+                    format!("the reader requires field {number}, which the writer does not have");
                 self.error("REQUIRED_FIELD_ADDED", &path, description, "make the field optional");
             }
             if let Some(namesake) =
@@ -149,7 +149,7 @@ impl Check<'_> {
             self.error("FIELD_NUMERIC_LABEL_CHANGED", path, labels, NEW_NUMBER);
         } else if written.is_repeated() {
             self.warn("FIELD_LABEL_CHANGED", path, format!("{labels}, so values are lost"), NEW_NUMBER);
-        } else if field.is_required() && written.oneof.is_none() {
+        } else if field.is_required() {
             let description = format!("{labels}, so a record without it cannot be read");
             self.warn("FIELD_LABEL_CHANGED", path, description, "make the field optional");
         }
