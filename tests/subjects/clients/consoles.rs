@@ -18,16 +18,11 @@ const CONFIG: [&str; 8] = [
 ];
 
 /// What Apache Kafka shows, what stands there instead, and why.
-const DIFFERENCES: [(&str, &str); 2] = [
+const DIFFERENCES: [(&str, &str); 1] = [
     // Acknowledged records are fsynced.
     (
         "flush.messages=9223372036854775807 DEFAULT_CONFIG LONG; log.flush.interval.messages=9223372036854775807",
         "flush.messages=1 DEFAULT_CONFIG LONG; log.flush.interval.messages=1",
-    ),
-    // The tests' server.properties of Apache Kafka has it.
-    (
-        "num.partitions=1 STATIC_BROKER_CONFIG INT, read-only; num.partitions=1 STATIC_BROKER_CONFIG; ",
-        "num.partitions=1 DEFAULT_CONFIG INT, read-only; ",
     ),
 ];
 
