@@ -42,6 +42,33 @@ fn group_metric(broker: &BrokerProcess, name: &str) -> Option<f64> {
 }
 
 #[test]
+fn a_member_takes_a_burst_from_all_its_partitions_only_while_it_is_alone() {
+    let (broker, _) = broker(&[], &[], "a");
+    let id = broker.client().create_topic(testkit::requests::topic("wide", 4, 1));
+    let burst = || {
+        for partition in 0..4 {
+            broker.client().produce("wide", partition, testkit::RawBatch::of(&["job"], 1_000));
+        }
+    };
+    let mut a = Member::join(&broker, GROUP, "a", ("wide", id));
+    burst();
+    let mut loaded = 0;
+    tests::wait::until("every partition has given a job", || {
+        loaded += a.fetch_partitions(4).len();
+        loaded == 4
+    });
+    burst();
+    assert_eq!(a.fetch_partitions(4).len(), 4);
+
+    let mut b = Member::join(&broker, GROUP, "b", ("wide", id));
+    assert_eq!(b.fetch_partitions(4), [0; 0]);
+    burst();
+    assert_eq!([a.fetch_partitions(4).len(), b.fetch_partitions(4).len()], [2, 2]);
+    burst();
+    assert_eq!([a.fetch_partitions(4).len(), a.fetch_partitions(4).len()], [2, 2], "nothing waits for b");
+}
+
+#[test]
 fn record_is_locked_to_one_member_until_acknowledged() {
     let (broker, id) = broker(&[], &[], "abcdef");
     let mut a = Member::join(&broker, GROUP, "a", (TOPIC, id));

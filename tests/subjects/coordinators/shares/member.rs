@@ -129,6 +129,29 @@ impl Member {
         data.acquired_records.iter().map(|it| (it.first_offset, it.last_offset, it.delivery_count)).collect()
     }
 
+    /// Fetches from the topic's first `count` partitions without waiting, and returns those that gave records.
+    pub(super) fn fetch_partitions(&mut self, count: i32) -> Vec<i32> {
+        let partitions =
+            (0..count).map(|partition_index| FetchPartition { partition_index, ..FetchPartition::default() });
+        let request = ShareFetchRequest {
+            group_id: Some(self.group.as_str().into()),
+            member_id: Some(self.id.as_str().into()),
+            share_session_epoch: self.epoch,
+            max_wait_ms: 0,
+            topics: vec![FetchTopic {
+                topic_id: self.topic_id,
+                partitions: partitions.collect(),
+                ..FetchTopic::default()
+            }],
+            ..self.request.clone()
+        };
+        let response = self.client.answer(&request, VERSION);
+        assert_eq!(response.error_code, 0);
+        self.epoch += 1;
+        let partitions = response.responses.into_iter().flat_map(|topic| topic.partitions);
+        partitions.filter(|it| !it.acquired_records.is_empty()).map(|it| it.partition_index).collect()
+    }
+
     /// Like [`Self::fetch`], but does not wait for records.
     pub(super) fn fetch_at_once(&mut self, acks: &[Ack]) -> Vec<Acquired> {
         let wait = std::mem::replace(&mut self.request.max_wait_ms, 0);

@@ -59,6 +59,11 @@ impl AcknowledgementCounters {
 }
 
 impl ShareGroup {
+    /// Returns whether more than one member has a session on this broker.
+    pub(crate) fn has_several_members(&self) -> bool {
+        self.workers.lock().len() > 1
+    }
+
     pub(super) fn new(id: Arc<str>, settings: ShareSettings) -> Self {
         Self {
             id,

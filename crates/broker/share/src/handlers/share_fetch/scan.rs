@@ -1,9 +1,10 @@
 //! Checks the partitions of a share session and acquires the available records for the member.
 
+use std::collections::HashMap;
 use std::sync::Arc;
 
 use coordinator::share_partition::{AcquireMode, AcquireOptions};
-use model::{ErrorCode, clamp};
+use model::{ErrorCode, Uuid, clamp};
 use parking_lot::Mutex;
 use protocol::messages::share_fetch::ShareFetchRequest;
 use security::acl::ResourceType;
@@ -25,6 +26,8 @@ pub(super) struct PendingFetch {
     pub(super) partitions: Vec<(PartitionKey, Arc<GroupPartition>)>,
     limits: Limits,
     pub(super) found: Vec<(PartitionKey, Found)>,
+    /// By topic, how many more partitions may give records. Empty if all may. See [`halves`].
+    partitions_left: HashMap<Uuid, usize>,
     records: i32,
     bytes: usize,
     /// Whether there are records, or an error that arose while waiting, to send to the client.
@@ -125,6 +128,10 @@ impl PendingFetch {
         if !is_for_records {
             this.partitions.clear();
         }
+        // A response must not fall short of `bytes_min` while the records are there.
+        if this.partitions.len() > 1 && this.limits.bytes_min <= 1 && member.group.has_several_members() {
+            this.partitions_left = halves(&this.partitions);
+        }
         this
     }
 
@@ -150,7 +157,8 @@ impl PendingFetch {
                 ..self.limits.acquire_options
             };
             let bytes_left = self.limits.bytes_max.saturating_sub(self.bytes);
-            if acquire_options.records_max <= 0 || bytes_left == 0 {
+            let has_its_half = self.stateless.is_none() && self.partitions_left.get(&key.0) == Some(&0);
+            if acquire_options.records_max <= 0 || bytes_left == 0 || has_its_half {
                 partition.wake_next_fetch();
                 self.next += 1;
                 continue;
@@ -178,6 +186,7 @@ impl PendingFetch {
                     self.records =
                         self.records.saturating_add(i32::try_from(records.count).unwrap_or(i32::MAX));
                     self.bytes += records.slice.len();
+                    self.partitions_left.entry(key.0).and_modify(|left| *left = left.saturating_sub(1));
                     self.session.lock().served(key);
                     self.found.push((key, Found::Records(records)));
                     self.has_result = true;
@@ -236,6 +245,15 @@ impl PendingFetch {
         self.partitions.iter().for_each(|(_, partition)| partition.wake_next_fetch());
         false
     }
+}
+
+/// Returns half of the number of each topic's partitions, rounded up. Each partition has a second reader, so a member has twice its share.
+/// If it took records from all of them, a burst of jobs would go to one of two members, while the other stays idle.
+fn halves(partitions: &[(PartitionKey, Arc<GroupPartition>)]) -> HashMap<Uuid, usize> {
+    let mut counts = HashMap::<Uuid, usize>::new();
+    partitions.iter().for_each(|((topic_id, _), _)| *counts.entry(*topic_id).or_default() += 1);
+    counts.values_mut().for_each(|count| *count = count.div_ceil(2));
+    counts
 }
 
 /// `group_max` is the group's limit on the records of one delivery.
