@@ -367,13 +367,13 @@ async fn corrections_that_do_not_help_back_off() {
         fs.set_flushes_manually(false);
         let mailbox = Arc::new(Mailbox::default());
         mailbox.follow(&partition, LeaderEpoch(0));
-        let mut fetcher = Fetcher::new(Repeating(answer), mailbox, || NOW, Duration::from_secs(1));
+        // With jitter, the longest pauses are at least a second.
+        let mut fetcher = Fetcher::new(Repeating(answer), mailbox, || NOW, Duration::from_secs(2));
         let began = Instant::now();
         while fetcher.mailbox.answered.get() < 20 {
             assert!(!fetcher.step().await);
         }
-        // Jitter shortens each pause by up to half.
-        assert!(began.elapsed() > Duration::from_secs(5), "{:?}", began.elapsed());
+        assert!(began.elapsed() > Duration::from_secs(10), "{:?}", began.elapsed());
     }
 }
 
