@@ -390,8 +390,11 @@ impl Cluster {
                 Err(ClientError::Unreachable { .. }) => !matches!(target, Target::Broker(_)),
                 Err(_) => false,
             };
+            if !has_moved || matches!(target, Target::Broker(_)) {
+                return answered;
+            }
             let pause = backoff.next_pause();
-            if !has_moved || matches!(target, Target::Broker(_)) || Instant::now() + pause > deadline {
+            if Instant::now() + pause > deadline {
                 return answered;
             }
             self.forget(target);

@@ -186,7 +186,9 @@ impl PendingFetch {
                     self.records =
                         self.records.saturating_add(i32::try_from(records.count).unwrap_or(i32::MAX));
                     self.bytes += records.slice.len();
-                    self.partitions_left.entry(key.0).and_modify(|left| *left = left.saturating_sub(1));
+                    if let Some(left) = self.partitions_left.get_mut(&key.0) {
+                        *left = left.saturating_sub(1);
+                    }
                     self.session.lock().served(key);
                     self.found.push((key, Found::Records(records)));
                     self.has_result = true;
