@@ -2,6 +2,7 @@
 
 import json
 import random
+import struct
 import tempfile
 from collections.abc import Callable
 from concurrent.futures import Future
@@ -9,13 +10,16 @@ from pathlib import Path
 from typing import Any
 
 import pyarrow.parquet
-from confluent_kafka import KafkaError, KafkaException, TopicPartition
+from confluent_kafka import KafkaError, KafkaException, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient
 
+from tests.support import wire
 from tests.support.nodes import until
 
 from .lake import Lake, Row
 from .values import avro, record, write
+
+DELETE_RECORDS = 21
 
 
 def append(lake: Lake, topic: str, *rows: Row) -> None:
@@ -78,10 +82,13 @@ def a_broken_type_is_a_finding_until_it_is_removed(lake: Lake) -> None:
 
 def a_table_finishes_first(lake: Lake) -> None:
     admin = AdminClient({"bootstrap.servers": lake.bootstrap})
+    offsets = wire.array(struct.pack(">iq", 0, offset) for offset in (100, 1))
+    trim_twice = wire.array([wire.string("named_twice") + offsets]) + struct.pack(">i", 60_000)
     actions: dict[str, Callable[[], object]] = {
         "deleted": lambda: error_of(admin.delete_topics(["deleted"])),
         "at_once": lambda: error_of(admin.delete_topics(["at_once"], operation_timeout=0)),
         "trimmed": lambda: error_of(admin.delete_records([TopicPartition("trimmed", 0, -1)])),
+        "named_twice": lambda: wire.call(lake.broker_address(lake.partitions("named_twice")[0].leader), DELETE_RECORDS, 0, trim_twice, 90),
         "by_verb": lambda: lake.ottla("topic", "delete", "by_verb", "--yes"),
         "disabled": lambda: lake.ottla("table", "disable", "disabled"),
     }
@@ -97,6 +104,21 @@ def a_table_finishes_first(lake: Lake) -> None:
     assert error_of(admin.delete_records([TopicPartition("stopped", 0, 1)])) is None
     assert "it lacks the topic's last 1 offsets" in lake.ottla("table", "disable", "stopped")
     assert error_of(admin.delete_topics(["stopped"])) is None
+
+
+def a_deletion_waits_for_the_records_behind_an_open_transaction(lake: Lake) -> None:
+    admin = AdminClient({"bootstrap.servers": lake.bootstrap})
+    create(lake, "behind", {"n": 0})
+    producer = Producer({"bootstrap.servers": lake.bootstrap, "transactional.id": "behind", "transaction.timeout.ms": 600_000})
+    producer.init_transactions(60)
+    producer.begin_transaction()
+    producer.produce("behind", b'{"n": -1}')
+    assert producer.flush(60) == 0
+    append(lake, "behind", {"n": 1}, {"n": 2})
+    assert error_of(admin.delete_topics(["behind"], operation_timeout=3)) == KafkaError.POLICY_VIOLATION
+    producer.abort_transaction(60)
+    assert error_of(admin.delete_topics(["behind"])) is None
+    assert sorted(row["n"] for row in lake.rows("behind")) == [0, 1, 2]
 
 
 def erasure(lake: Lake) -> None:
@@ -131,6 +153,7 @@ def main() -> None:
         fields_that_widen_one_after_another_share_a_rewrite(lake)
         a_broken_type_is_a_finding_until_it_is_removed(lake)
         a_table_finishes_first(lake)
+        a_deletion_waits_for_the_records_behind_an_open_transaction(lake)
         erasure(lake)
 
 

@@ -68,14 +68,13 @@ impl Tables {
         Ok(())
     }
 
-    /// Returns the last stable offsets of the partitions that have committed records, or `None` if a leader has not responded.
+    /// Returns the high watermarks of the partitions that have records, or `None` if a leader has not responded. The last stable offset
+    /// would leave out the records of other producers behind an open transaction.
     async fn ends_of_records(&self, topic: &TopicImage) -> Option<Ends> {
-        let node = &self.host.node;
-        let (ends, ranges) = tokio::join!(source::ends(node, topic), source::ranges(node, topic));
         let mut wanted = Ends::new();
-        for (partition, (end, range)) in (0..).zip(ends.into_iter().zip(ranges)) {
-            let end = end.ok()?;
-            wanted.extend((end > range.ok()?.start.0).then_some((partition, end)));
+        for (partition, range) in (0..).zip(source::ranges(&self.host.node, topic).await) {
+            let range = range.ok()?;
+            wanted.extend((!range.is_empty()).then_some((partition, range.end.0)));
         }
         Some(wanted)
     }

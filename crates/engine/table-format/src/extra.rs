@@ -15,6 +15,12 @@ pub(crate) fn object(members: Vec<(String, Json)>) -> Option<Json> {
     (!members.is_empty()).then_some(Json::Object(members))
 }
 
+/// Returns whether a value is an object whose names are all positions in an array.
+pub(crate) fn has_positions(json: &Json) -> bool {
+    let is_position = |(name, _): &(String, Json)| name.parse::<usize>().is_ok();
+    json.as_object().is_some_and(|members| !members.is_empty() && members.iter().all(is_position))
+}
+
 /// Prints valid JSON, in which NaN and the infinities are strings.
 pub(crate) fn text(json: &Json) -> String {
     fn is_word(digits: &str) -> bool {

@@ -8,7 +8,7 @@ use schema_formats::json::Json;
 use schema_formats::parse_json;
 
 use crate::evolution::{Binding, Columns, Target};
-use crate::extra::EXTRA_COLUMN;
+use crate::extra::{EXTRA_COLUMN, has_positions};
 use crate::index::KeyIndex;
 use crate::misfits::{Misfits, Needs};
 use crate::reader::{ParquetFile, Span};
@@ -91,7 +91,6 @@ impl Misfits {
 
     /// Notes the parts of `extra` that have a column.
     pub(crate) fn note(&mut self, binding: &Binding, extra: &Json, is_refused: bool) {
-        let is_position = |(name, _): &(String, Json)| name.parse::<usize>().is_ok();
         match (&binding.target, extra) {
             (_, Json::Null) => {}
             (Target::Struct(members), Json::Object(parts)) => {
@@ -102,7 +101,7 @@ impl Misfits {
             (Target::Map(_, inner), Json::Object(parts)) => {
                 parts.iter().for_each(|(_, part)| self.note(inner, part, is_refused));
             }
-            (Target::List(inner), Json::Object(parts)) if parts.iter().all(is_position) => {
+            (Target::List(inner), Json::Object(parts)) if parts.is_empty() || has_positions(extra) => {
                 parts.iter().for_each(|(_, part)| self.note(inner, part, is_refused));
             }
             (Target::List(inner), Json::Array(items)) => {

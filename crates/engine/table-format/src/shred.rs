@@ -381,7 +381,10 @@ impl<'a> Shredder<'a> {
 
     /// Ends a value that fits no column.
     fn reject(&mut self, place: Option<(&Binding, i16)>, json: Json) -> Result<(), String> {
-        self.keep_extra(json);
+        // In the extra column, this object would stand for elements of the list.
+        let is_ambiguous = place.is_some_and(|(binding, _)| matches!(binding.target, Target::List(_)))
+            && extra::has_positions(&json);
+        self.keep_extra(if is_ambiguous { Json::String(extra::text(&json)) } else { json });
         let Some((binding, repetition)) = place else { return Ok(()) };
         if binding.id == ROW {
             return Err("it is not an object".to_owned());

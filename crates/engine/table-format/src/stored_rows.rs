@@ -69,7 +69,7 @@ impl IncompleteBatch {
             let unavailable = batch.unavailable.get(&row).filter(|it| it.stored_columns().next().is_some());
             match unavailable.and_then(|it| stored.remove(&it.key)?) {
                 Some(location) => _ = batch.waiting.insert(location, row),
-                None => batch.push(row, &BTreeMap::new(), 0)?,
+                None => batch.push(row, &BTreeMap::new(), None)?,
             }
         }
         Ok(batch)
@@ -115,15 +115,16 @@ impl IncompleteBatch {
         let first = file.positions(group).start;
         let rows: Vec<_> = self.waiting.extract_if(locations(file, group), |_, _| true).collect();
         rows.into_iter()
-            .try_for_each(|((_, position), row)| self.push(row, &stored, (position - first) as usize))
+            .try_for_each(|((_, position), row)| self.push(row, &stored, Some((position - first) as usize)))
     }
 
-    /// Completes a row, or leaves it out if one of its values is neither in the batch nor in `stored`.
+    /// Completes a row. It is unresolved if one of its values is neither in the batch nor in `stored`, and is then left out, unless it
+    /// replaces a `stored_row`. That one is deleted already, so its replacement is written with a null for the value.
     fn push(
         &mut self,
         row: usize,
         stored: &BTreeMap<usize, IndexedColumn>,
-        stored_row: usize,
+        stored_row: Option<usize>,
     ) -> Result<(), String> {
         let ((rows, groups), unavailable) = (&mut self.complete, self.unavailable.get(&row));
         let is_missing = |(position, previous): &&(usize, Previous)| {
@@ -135,13 +136,19 @@ impl IncompleteBatch {
         {
             let column = rows.schema.column(*position).path().parts()[0].clone();
             self.unresolved.push(Unresolved { origin: *origin, column });
-            return Ok(());
+            if stored_row.is_none() {
+                return Ok(());
+            }
         }
         for (position, (own, into)) in self.columns.iter().zip(&mut rows.columns).enumerate() {
-            rows.bytes += match (unavailable.and_then(|it| it.previous(position)), stored.get(&position)) {
+            rows.bytes += match (
+                unavailable.and_then(|it| it.previous(position)),
+                stored.get(&position).zip(stored_row),
+            ) {
                 (Some(Previous::InBatch(earlier)), _) => own.copy_row(earlier, into),
-                (Some(Previous::Stored), Some(stored)) => stored.copy_row(stored_row, into),
-                _ => own.copy_row(row, into),
+                (Some(Previous::Stored), Some((stored, stored_row))) => stored.copy_row(stored_row, into),
+                (Some(_), _) => into.push(0, 0, None),
+                (None, _) => own.copy_row(row, into),
             };
         }
         rows.count += 1;

@@ -10,7 +10,7 @@ use crate::checkpoint::Origin;
 use crate::key_map::KeyHash;
 use crate::rows::{Cell, Column, Rows};
 
-/// A record that is left out, because the table lacks the value of its placeholder.
+/// A record that is invalid, because the table lacks the value of its placeholder.
 #[derive(Debug)]
 pub struct Unresolved {
     pub(crate) origin: Origin,

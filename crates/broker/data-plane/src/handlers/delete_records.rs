@@ -139,7 +139,9 @@ async fn wait_for_table(
                 // The high watermark moves during the wait.
                 let end = *before.get_or_insert(offsets.high_watermark);
                 if offsets.log_start_offset < end && end <= offsets.high_watermark {
-                    ends.insert(*index, end.0);
+                    // A request may name a partition twice.
+                    let highest = ends.entry(*index).or_insert(end.0);
+                    *highest = end.0.max(*highest);
                 } else if end > offsets.high_watermark {
                     *deletion = Err(ErrorCode::OffsetOutOfRange);
                 }

@@ -5,6 +5,8 @@ use model::Headers;
 use super::*;
 
 const GONE: &str = "__debezium_unavailable_value";
+/// The body `updated`, beside a further column that has the placeholder.
+const NEW_COLUMN: &str = "<new column>";
 
 /// A key, the operation or any other text, the row's `body`, and the name of a header.
 type Event = (u8, &'static str, &'static str, &'static str);
@@ -28,6 +30,7 @@ impl Lake {
         let mut buffer = Vec::new();
         for (key, operation, body, header) in events {
             let value = format!(r#"{{"op":"{operation}","after":{{"body":"{body}"}}}}"#);
+            let value = value.replace(NEW_COLUMN, &format!(r#"updated","added":"{GONE}"#));
             let record = Record {
                 offset_delta: 0,
                 timestamp_delta: 0,
@@ -129,4 +132,14 @@ fn an_event_that_would_leave_wrong_rows_stops_the_table_unless_it_is_skipped() {
         assert_eq!(lake.apply(events, partitions, OnInvalid::Skip), Ok(1));
         assert_eq!(lake.bodies(), vec![(1, "large".to_owned()); rows_left]);
     }
+}
+
+#[test]
+fn skipping_a_placeholder_in_a_column_that_the_stored_row_lacks_keeps_the_key() {
+    let mut lake = Lake::of_changes();
+    lake.apply(&[(1, "c", "first", "")], 1, OnInvalid::Keep).unwrap();
+    let update = [(1, "u", NEW_COLUMN, "")];
+    assert!(lake.apply(&update, 1, OnInvalid::Keep).unwrap_err().contains("unchanged value of added"));
+    assert_eq!(lake.apply(&update, 1, OnInvalid::Skip), Ok(1));
+    assert_eq!(lake.bodies(), [(1, "updated".to_owned())]);
 }

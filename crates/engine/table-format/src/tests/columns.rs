@@ -160,6 +160,14 @@ fn an_odd_value_widens_its_column_as_far_as_necessary() {
 }
 
 #[test]
+fn an_object_with_numbers_as_keys_is_not_taken_for_elements_of_a_list() {
+    let mut lake = Lake::of_json();
+    lake.append_json(&[r#"{"ids":[1,2]}"#]);
+    assert_eq!(lake.append_json(&[r#"{"ids":{"0":5,"2":7}}"#]), []);
+    assert_eq!(lake.rows(), [json!({ "ids": "[1,2]" }), json!({ "ids": r#"{"0":5,"2":7}"# })]);
+}
+
+#[test]
 fn a_search_finds_the_values_that_an_earlier_release_has_hidden() {
     let mut lake = Lake::of_json();
     let change = lake.convert_all(&[r#"{"n":1}"#, r#"{"n":"A-2"}"#].map(|text| (0, Some(text), (0, 0))));
