@@ -24,7 +24,12 @@ pub(crate) fn of(node: &Node, partition: &Partition, limits: (i64, i64)) -> Opti
         let step = step.ok()?;
         segments.extend(&step);
         if step.last().is_none_or(|last| last.end_offset >= offsets.high_watermark) {
-            return Some(forecast(&segments, start..offsets.high_watermark, limits, node.retention_now()));
+            return Some(forecast(
+                &segments,
+                start..offsets.high_watermark,
+                limits,
+                node.retention_now().for_ages(),
+            ));
         }
     }
 }

@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicI64, Ordering};
 use config::{Config, keys};
 use controller::{BrokerRegistration, Controller};
 use metadata::MetadataImage;
-use model::{BrokerEpoch, BrokerId, Millis};
+use model::{BrokerEpoch, BrokerId};
 use network::compute::ComputePool;
 use network::limits::ConnectionRegistry;
 use replication::ReplicaManager;
@@ -157,10 +157,11 @@ impl Node {
         self.knows_own_registration(&image) && !image.restored_brokers().contains_key(&self.node_id)
     }
 
-    /// Returns the time for retention. While that is paused, it is one at which no record is old.
+    /// Returns the time for retention, which a restore pauses.
     #[must_use]
-    pub fn retention_now(&self) -> Millis {
-        if self.retention_pause_ms().is_some() { Millis(0) } else { self.retention_time.steady() }
+    pub fn retention_now(&self) -> storage::log::RetentionTime {
+        let pauses_aging = self.retention_pause_ms().is_some();
+        storage::log::RetentionTime { now: self.retention_time.steady(), pauses_aging }
     }
 
     /// Returns for how much longer a restore pauses retention by age, unless the cluster is confirmed.

@@ -47,7 +47,7 @@ impl Tiering {
         let expired = log.expired(&Retention {
             retention_ms,
             retention_bytes: None,
-            now: node.retention_now(),
+            now: node.retention_now().for_ages(),
             log_start_offset: start,
             local_only_bytes: 0,
         });

@@ -78,7 +78,7 @@ pub use due::{DueWork, Obstacle};
 use durability::Durability;
 use epochs::Epochs;
 pub use read::ReadBounds;
-pub use retention::{Expired, PendingDeletion, SegmentExtent};
+pub use retention::{Expired, PendingDeletion, RetentionTime, SegmentExtent};
 use stored::Stored;
 use tiered::Tiered;
 pub use tiered::{SegmentToCopy, TieredStart};

@@ -18,7 +18,7 @@ impl LeaderPass<'_> {
         self.repair_start(view.offsets, &log).await?;
         let (offsets, config) = (view.offsets, &view.config);
         let Some(end) = log.end_offset() else { return Ok(()) };
-        let now = self.node.retention_now();
+        let now = self.node.retention_now().for_ages();
         let is_limited = config.cleanup_policy.delete;
         let retention_bytes = u64::try_from(config.retention_bytes).ok().filter(|_| is_limited);
         let local_only_bytes = match retention_bytes {

@@ -65,6 +65,28 @@ pub struct SegmentExtent {
     pub last_written: Millis,
 }
 
+/// The time of a retention check.
+#[derive(Clone, Copy, Debug)]
+pub struct RetentionTime {
+    pub now: Millis,
+    /// No record counts as old. Limits on size still apply.
+    pub pauses_aging: bool,
+}
+
+impl RetentionTime {
+    /// Returns the time against which a record's age is measured.
+    #[must_use]
+    pub fn for_ages(self) -> Millis {
+        if self.pauses_aging { Millis(0) } else { self.now }
+    }
+}
+
+impl From<Millis> for RetentionTime {
+    fn from(now: Millis) -> Self {
+        Self { now, pauses_aging: false }
+    }
+}
+
 /// Retention limits; -1 means no limit.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Limits {
@@ -112,7 +134,7 @@ impl Log {
     ) -> Result<Expired, StorageError> {
         let mut expired = Expired::default();
         loop {
-            expired.add(self.enforce_retention_as(Some(Offset(i64::MAX)), high_watermark, now)?);
+            expired.add(self.enforce_retention_as(Some(Offset(i64::MAX)), high_watermark, now.into())?);
             if !std::mem::take(&mut expired.is_unfinished) {
                 return Ok(expired);
             }
@@ -126,17 +148,17 @@ impl Log {
         &mut self,
         held_from: Option<Offset>,
         high_watermark: Offset,
-        now: Millis,
+        time: RetentionTime,
     ) -> Result<Expired, StorageError> {
         if self.is_closed {
             return Ok(Expired::default());
         }
-        let mut expired = self.enforce_local_retention(high_watermark, now)?;
+        let mut expired = self.enforce_local_retention(high_watermark, time.for_ages())?;
         if let Some(held_from) = held_from.filter(|_| self.config.cleanup_policy.delete) {
-            expired.add(self.delete_expired(held_from, high_watermark, now)?);
+            expired.add(self.delete_expired(held_from, high_watermark, time)?);
         }
         if self.is_active_segment_deleted() && self.may_roll() {
-            self.roll(self.log_end_offset, now)?;
+            self.roll(self.log_end_offset, time.now)?;
         }
         Ok(expired)
     }
@@ -169,12 +191,12 @@ impl Log {
         &mut self,
         held_from: Offset,
         high_watermark: Offset,
-        now: Millis,
+        RetentionTime { now, pauses_aging }: RetentionTime,
     ) -> Result<Expired, StorageError> {
         // Earlier records exist only in remote storage and may have newer timestamps, so time-based retention
         // is left to the code that tracks them.
         let has_earlier = self.earliest_offset() < self.log_start_offset;
-        let retention_ms = if has_earlier { -1 } else { self.config.retention_ms };
+        let retention_ms = if has_earlier || pauses_aging { -1 } else { self.config.retention_ms };
         let retention_bytes = self.config.retention_bytes;
         let limits = Limits {
             ms: retention_ms,

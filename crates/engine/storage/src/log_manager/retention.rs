@@ -17,8 +17,8 @@ use super::{Entry, LogManager, LogOwners, State, dir_name};
 use crate::flush::FlushTarget;
 use crate::fs::{Fs, Open, read_exact_at, remove_if_exists};
 use crate::location::{DELETED_SUFFIX, LOG_SUFFIX, TIME_INDEX_SUFFIX, parse_file_name};
-use crate::log::Expired;
 use crate::log::retention::SEGMENTS_PER_STEP;
+use crate::log::{Expired, RetentionTime};
 use crate::reserve::{User, with_share_of};
 
 /// Maximum number of closed logs scanned per pass, at 10 to 20 microseconds each.
@@ -63,8 +63,9 @@ impl LogManager {
         &self,
         owners: &dyn LogOwners,
         held_from: &dyn Fn(&TopicPartition) -> Option<Offset>,
-        now: Millis,
+        time: impl Into<RetentionTime>,
     ) -> RetentionPass {
+        let time = time.into();
         let mut pass = RetentionPass::default();
         for (partition, entry) in self.entries() {
             let Some(state) = entry.state.try_lock() else { continue };
@@ -77,14 +78,14 @@ impl LogManager {
             if !entry.dir.is_responsive() {
                 continue;
             }
-            let log = open.or_else(|| self.open_if_due(&partition, &entry, owners, now, &mut pass));
+            let log = open.or_else(|| self.open_if_due(&partition, &entry, owners, time, &mut pass));
             let Some(log) = log else { continue };
             while log.responds() {
                 // If all records have expired, the log rolls and keeps the old segment's files open until they are synced.
                 self.release_descriptors();
                 // A failure is reported with the directory, and only delays that roll.
                 drop(self.note_in_checkpoints(&log));
-                let expired = log.enforce_retention(&|| held_from(&partition), now);
+                let expired = log.enforce_retention(&|| held_from(&partition), time);
                 pass.expired.add(expired);
                 if expired.segments() < SEGMENTS_PER_STEP as u64 {
                     break;
@@ -107,7 +108,7 @@ impl LogManager {
         partition: &TopicPartition,
         entry: &Entry,
         owners: &dyn LogOwners,
-        now: Millis,
+        time: RetentionTime,
         pass: &mut RetentionPass,
     ) -> Option<Arc<ManagedLog>> {
         let seen = *entry.retention_scan.lock();
@@ -131,7 +132,7 @@ impl LogManager {
                 retention_scan
             }
         };
-        if !retention_scan.is_due(&topic.1.load(), now) {
+        if !retention_scan.is_due(&topic.1.load(), time) {
             return None;
         }
         if pass.opened == OPENED_MAX {
@@ -139,28 +140,32 @@ impl LogManager {
             return None;
         }
         pass.opened += 1;
-        self.open_by_owner(owners, partition, &topic, now)
+        self.open_by_owner(owners, partition, &topic, time.now)
     }
 }
 
 impl ManagedLog {
     /// Works in steps, each with the role and the settings that are current then.
-    fn enforce_retention(self: &Arc<Self>, held_from: &dyn Fn() -> Option<Offset>, now: Millis) -> Expired {
+    fn enforce_retention(
+        self: &Arc<Self>,
+        held_from: &dyn Fn() -> Option<Offset>,
+        time: RetentionTime,
+    ) -> Expired {
         let mut expired = Expired::default();
         loop {
-            expired.add(self.step_retention(held_from(), now));
+            expired.add(self.step_retention(held_from(), time));
             if !std::mem::take(&mut expired.is_unfinished) || !self.responds() {
                 return expired;
             }
         }
     }
 
-    fn step_retention(self: &Arc<Self>, held_from: Option<Offset>, now: Millis) -> Expired {
+    fn step_retention(self: &Arc<Self>, held_from: Option<Offset>, time: RetentionTime) -> Expired {
         let high_watermark = self.high_watermark();
         let Ok(mut log) = self.lock() else { return Expired::default() };
         let (segments, start) = (log.segment_count(), log.earliest_offset());
         let expired =
-            with_share_of(User::Retention, || log.enforce_retention_as(held_from, high_watermark, now));
+            with_share_of(User::Retention, || log.enforce_retention_as(held_from, high_watermark, time));
         let (has_rolled, has_deleted) = (log.segment_count() > segments, log.earliest_offset() > start);
         drop(log);
         if has_deleted && let Some(listener) = self.listener() {
@@ -224,17 +229,17 @@ impl ClosedLogScan {
         }
     }
 
-    fn is_due(self, config: &LogConfig, now: Millis) -> bool {
+    fn is_due(self, config: &LogConfig, RetentionTime { now, pauses_aging }: RetentionTime) -> bool {
         let Self::Segments { largest_timestamp, first_bytes, bytes } = self else {
             return self == Self::Due;
         };
-        let is_old =
-            config.retention_ms >= 0 && now.0.saturating_sub(largest_timestamp.0) > config.retention_ms;
+        let has_age_limit = config.retention_ms >= 0 && !pauses_aging;
+        let is_old = has_age_limit && now.0.saturating_sub(largest_timestamp.0) > config.retention_ms;
         let limit = u64::try_from(config.retention_bytes).ok();
         let is_too_much =
             limit.and_then(|limit| bytes.checked_sub(limit)).is_some_and(|excess| excess >= first_bytes);
         // Only an open log can tell how long such a timestamp has held retention up.
-        let is_future = config.retention_ms >= 0 && largest_timestamp > now;
+        let is_future = has_age_limit && largest_timestamp > now;
         config.cleanup_policy.delete && (is_old || is_future || is_too_much)
     }
 }

@@ -65,7 +65,9 @@ fn bounded<T>(fs: &SimFs, step: impl FnOnce() -> T) -> T {
 /// Returns the log start offset after retention.
 fn retain(fs: &SimFs, log: &mut Log, now: i64) -> i64 {
     let end = Offset(i64::MAX);
-    while bounded(fs, || log.enforce_retention_as(Some(end), end, Millis(now))).unwrap().is_unfinished {}
+    while bounded(fs, || log.enforce_retention_as(Some(end), end, Millis(now).into())).unwrap().is_unfinished
+    {
+    }
     log.log_start_offset().0
 }
 

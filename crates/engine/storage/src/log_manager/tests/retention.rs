@@ -5,6 +5,7 @@ use timebase::Monotonic;
 
 use super::*;
 use crate::log::tests::batches::BatchOf;
+use crate::log::{Hold, RetentionTime};
 use crate::log_manager::{ManagedLog, RetentionPass};
 
 /// One batch per segment.
@@ -64,6 +65,26 @@ fn closed_log_is_scanned_once_and_opened_when_due() {
     assert_eq!(starts(&logs, 3), [1, 1, 1]);
     assert_eq!(pass(&logs, 500, 9_000).expired.by_time, 6);
     assert_eq!(starts(&logs, 3), [3, 3, 3]);
+}
+
+#[test]
+fn a_pause_of_aging_opens_no_log_and_does_not_count_against_a_hold() {
+    let fs = SimFs::new();
+    let logs = closed(&fs, 1, &[1_000, 2_000, 3_000]);
+    let check = |config: &LogConfig, pauses_aging| {
+        let time = RetentionTime { now: Millis(1 << 40), pauses_aging };
+        logs.enforce_retention(
+            &|_: &_| Some((id(7), config.clone())),
+            &|_| Some(model::Offset(i64::MAX)),
+            time,
+        )
+    };
+    assert_eq!(check(&config(500), true).opened, 0);
+    let hold = Some(Hold { offsets: [0].into(), ms: 60_000 }.into());
+    let held = LogConfig { retention_bytes: 0, hold, ..config(500) };
+    assert_eq!(check(&held, true).opened, 1);
+    check(&held, false);
+    assert_eq!(starts(&logs, 1), [0]);
 }
 
 #[test]
