@@ -83,6 +83,21 @@ def concurrent_callers_get_each_job_once(queue: Queue) -> None:
     assert sorted(done) == list(range(300))
 
 
+def jobs_beyond_the_size_of_a_response_use_up_no_delivery(queue: Queue) -> None:
+    """The leader acquires them by their compressed size."""
+    queue.configure(LONG_LOCK, "share.delivery.count.limit=2")
+    producer = Producer({"bootstrap.servers": queue.cluster.bootstrap, "compression.type": "zstd"})
+    for _ in range(40):
+        producer.produce(queue.name, b"x" * 500_000, partition=0)
+    assert producer.flush(TIMEOUT_S) == 0
+    counts: list[int] = []
+    while sum(counts) < 40:
+        jobs = until(lambda: queue.receive(max=1000, wait_ms=30_000), TIMEOUT_S, "jobs arrive")
+        assert {job["deliveries"] for job in jobs} == {1} and queue.failed("accept", *jobs) == []
+        counts.append(len(jobs))
+    assert len(counts) > 1, counts
+
+
 def a_receipt_names_one_delivery(queue: Queue) -> None:
     queue.configure(LONG_LOCK)
     queue.write("job")
@@ -193,6 +208,7 @@ def a_receipt_outlives_the_node_that_gave_it(queue: Queue) -> None:
 CHECKS = [
     any_node_serves_every_partition,
     concurrent_callers_get_each_job_once,
+    jobs_beyond_the_size_of_a_response_use_up_no_delivery,
     a_receipt_names_one_delivery,
     an_expired_lock_wakes_a_waiting_caller,
     a_caller_that_has_left_takes_no_job,

@@ -41,7 +41,9 @@ impl Share {
             },
             failed_at_ms: failure.at.0,
         });
+        let redriven = jobs.redriven.iter().map(|(range, _)| (range.start, range.end - 1));
         Ok(FailedJobsPage {
+            redriven_span: redriven.reduce(|(first, _), (_, last)| (first, last)),
             ranges: ranges.collect(),
             next_offset: listed.next().map(|(range, _)| range.start),
             log_start_offset: log_start,

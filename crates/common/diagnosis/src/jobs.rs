@@ -79,6 +79,8 @@ pub struct FailedJobsPage {
     pub next_offset: Option<i64>,
     /// The jobs before it are deleted.
     pub log_start_offset: i64,
+    /// The first and last offset between which all redriven, unfinished jobs lie, if there are any.
+    pub redriven_span: Option<(i64, i64)>,
     /// The counts of the whole partition.
     pub counts: FailedCounts,
 }

@@ -289,7 +289,7 @@ async fn delete(session: &Session, group: &str) -> Result<Outcome, Failure> {
     let mut plan = Plan::new(format!("delete share group {group}"));
     plan.require(&session.cluster, Permission::Group(Operation::Delete, group)).await;
     require_no_members(&mut plan, group, members);
-    plan.destroys("The group forgets which jobs it has finished.");
+    plan.destroys("The group forgets which jobs it has finished. Its failed jobs can no longer be redriven, not even from their dead letters.");
     let is_confirmed = session.approve(&plan)?;
     if is_confirmed {
         for (_, deleted) in groups::delete(&session.cluster, &[group]).await {

@@ -12,7 +12,7 @@ const PARTITIONS_AT_ONCE: usize = 32;
 
 #[derive(Debug)]
 pub struct FailedJobs {
-    /// Those with failed jobs, sorted by topic and index.
+    /// Those with failed or redriven jobs, sorted by topic and index.
     pub partitions: Vec<FailedPartition>,
 }
 
@@ -25,12 +25,15 @@ pub struct FailedPartition {
     /// The topic has lost the jobs before it.
     pub log_start_offset: i64,
     pub counts: FailedCounts,
+    redriven_span: Option<(i64, i64)>,
 }
 
 /// Where a failed job is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Listed {
     InTopic,
+    /// It may have been sent back in place and not be finished. If the topic deletes it meanwhile, it has failed again.
+    Redriven,
     Deleted,
 }
 
@@ -48,7 +51,8 @@ impl FailedJobs {
             for (topic, partition) in chunk {
                 requests.push(FailedPartition::list(cluster, group, topic, *partition));
             }
-            listed.extend(try_join_all(requests).await?.into_iter().filter(|it| !it.ranges.is_empty()));
+            let has_jobs = |it: &FailedPartition| !it.ranges.is_empty() || it.redriven_span.is_some();
+            listed.extend(try_join_all(requests).await?.into_iter().filter(has_jobs));
         }
         listed.sort_by(|a, b| (&a.topic, a.partition).cmp(&(&b.topic, b.partition)));
         Ok(Self { partitions: listed })
@@ -65,7 +69,10 @@ impl FailedJobs {
         let index =
             self.partitions.binary_search_by(|it| (&*it.topic, it.partition).cmp(&(topic, partition)));
         let partition = &self.partitions[index.ok()?];
-        partition.range_from(offset).filter(|range| range.first_offset <= offset)?;
+        if partition.range_from(offset).is_none_or(|range| offset < range.first_offset) {
+            let (first, last) = partition.redriven_span?;
+            return (first..=last).contains(&offset).then_some(Listed::Redriven);
+        }
         Some(if offset < partition.log_start_offset { Listed::Deleted } else { Listed::InTopic })
     }
 }
@@ -80,8 +87,15 @@ impl FailedPartition {
                 call_leader(cluster, (topic, partition), operation::LIST, &query).await?;
             ranges.extend(page.ranges);
             let Some(next_offset) = page.next_offset else {
-                let FailedJobsPage { log_start_offset, counts, .. } = page;
-                return Ok(Self { topic: query.topic, partition, ranges, log_start_offset, counts });
+                let FailedJobsPage { log_start_offset, counts, redriven_span, .. } = page;
+                return Ok(Self {
+                    topic: query.topic,
+                    partition,
+                    ranges,
+                    log_start_offset,
+                    counts,
+                    redriven_span,
+                });
             };
             query.from_offset = next_offset;
         }

@@ -3,8 +3,9 @@
 //! | The letter's job | The letter |
 //! |---|---|
 //! | is listed as failed, and in its topic | waits, because the job is sent back in place |
+//! | was sent back in place, and is unfinished | waits, because the topic may still delete the job |
 //! | is listed as failed, and deleted | is written again, and the job leaves the list |
-//! | was listed, and no longer is | is finished, because the job was sent back |
+//! | was listed, and no longer is | is finished, because the job was sent back and done |
 //! | was never listed | is written again |
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
@@ -167,7 +168,7 @@ impl Scan<'_> {
             letter.topic_id.is_some() && letter.topic_id == topic_id.as_deref().map(str::as_bytes);
         let list = self.failed.as_ref().filter(|_| is_covered);
         let listed_as = match list.map(|list| list.find(letter.topic, letter.partition, letter.offset)) {
-            Some(Some(Listed::InTopic)) => return Ok(None),
+            Some(Some(Listed::InTopic | Listed::Redriven)) => return Ok(None),
             Some(Some(Listed::Deleted)) => Some((letter.partition, letter.offset)),
             Some(None) => return Ok(self.finish(record)),
             None => None,

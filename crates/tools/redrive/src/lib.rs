@@ -27,6 +27,7 @@ use std::sync::Arc;
 use client::admin::shares;
 use client::{ClientError, Cluster};
 use model::{ErrorCode, Uuid};
+use plans::Settings;
 use protocol::queues::operation;
 use query::Filter;
 
@@ -43,7 +44,7 @@ pub struct Redrive {
     /// The ids of the topics that the group reads. A letter is sent nowhere else, whatever it claims.
     topics: HashMap<String, Uuid>,
     partitions: Vec<(String, i32)>,
-    /// Limit on the letters that are read, and on the jobs that are read for a filter.
+    /// Limit on the letters and the jobs that are read.
     records_max: u64,
 }
 
@@ -148,19 +149,44 @@ impl Redrive {
             self.check_size(failed.waiting(), "jobs for the filter")?;
         }
         for partition in failed.partitions.iter().filter(|partition| partition.counts.waiting > 0) {
-            let (offsets, mut count) = match &mut matcher {
-                Some(matcher) => self.select(partition, matcher, summary).await?,
-                None => (vec![(0, i64::MAX)], partition.counts.waiting),
-            };
+            let mut offsets = vec![(0, i64::MAX)];
+            let mut count = partition.counts.waiting;
+            let mut compacted = 0;
+            if let Some(matcher) = &mut matcher {
+                (offsets, count) = self.select(partition, matcher, summary).await?;
+            } else {
+                compacted = self.count_compacted(partition).await?;
+            }
             if !is_dry_run {
                 let id = (&*partition.topic, partition.partition);
                 count = failed::change(&self.cluster, &self.group, id, operation::REDRIVE, &offsets).await?;
             }
+            count = count.saturating_sub(compacted);
+            summary.compacted += compacted;
             if count > 0 {
                 *summary.in_place.entry(partition.topic.clone()).or_default() += count;
             }
         }
         Ok(())
+    }
+
+    /// Counts the waiting jobs that compaction has removed. A redrive ends them, because writing one again would replace the newer
+    /// record of its key. Returns 0 to a user who may not read the topic or its settings.
+    async fn count_compacted(&self, partition: &FailedPartition) -> Result<u64, ClientError> {
+        let settings = Settings::of_topic(&self.cluster, &partition.topic).await.unwrap_or_default();
+        if settings.text("cleanup.policy").is_none_or(|policy| !policy.contains("compact")) {
+            return Ok(0);
+        }
+        self.check_size(partition.counts.waiting, "jobs of a compacted topic")?;
+        let mut reader = FailedReader::new(Arc::clone(&self.cluster), &self.group, vec![partition.clone()]);
+        let mut missing = partition.counts.waiting;
+        while !reader.is_done() {
+            match reader.next().await {
+                Err(error) if error.code() == Some(ErrorCode::TopicAuthorizationFailed) => return Ok(0),
+                jobs => missing = missing.saturating_sub(jobs?.len() as u64),
+            }
+        }
+        Ok(missing)
     }
 
     /// Returns the inclusive ranges of the jobs that match, and their number.

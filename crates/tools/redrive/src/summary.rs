@@ -29,6 +29,8 @@ pub struct Summary {
     pub(crate) without_topic: u64,
     /// The deleted jobs for which no letter was found.
     pub(crate) without_letter: u64,
+    /// The jobs that compaction has removed.
+    pub(crate) compacted: u64,
 }
 
 impl Summary {
@@ -69,6 +71,7 @@ impl Summary {
                 self.without_copy,
                 "no copy in the dead letter. That needs the group's errors.deadletterqueue.copy.record.enable=true",
             ),
+            (self.compacted, "a newer record of their key, for which compaction has removed them"),
             (self.without_topic, "a topic that the group does not read"),
         ];
         let left = reasons.into_iter().filter(|(jobs, _)| *jobs > 0);

@@ -138,6 +138,54 @@ fn only_jobs_that_the_topic_has_lost_are_written_again() {
     );
 }
 
+#[test]
+fn a_redriven_job_that_is_deleted_before_a_worker_takes_it_returns_from_its_letter() {
+    let broker = BrokerProcess::start(&[]);
+    reject(&broker, &[(GROUP, true)], "job\n");
+    assert_says(&redrive(&broker, "").run(), "sent 1 job back to shares in place");
+    trim(&broker, "end");
+    until("the job has failed again", || redrive(&broker, "--dry-run").stdout().contains("as new records"));
+    redrive(&broker, "--yes").succeeds();
+    assert_eq!(take(&broker, ""), "job\n");
+}
+
+#[test]
+fn deleted_jobs_stay_listed_while_dead_letters_are_turned_off() {
+    let broker = BrokerProcess::start(&[]);
+    reject(&broker, &[(GROUP, true)], "job\n");
+    let has_waiting_job = || {
+        let metrics = http::get(broker.metrics_address().unwrap(), "/metrics").body;
+        metrics.lines().any(|line| line.starts_with("ottla_share_group_failed_jobs") && line.ends_with(" 1"))
+    };
+    let name_topic = |name: &str| {
+        ottla(&broker, &format!("config set group:{GROUP} errors.deadletterqueue.topic.name={name} --yes"));
+    };
+    until("the job is counted", has_waiting_job);
+    trim(&broker, "end");
+    until("its deletion is stored", || !has_waiting_job());
+    name_topic("");
+    tool(&broker, &format!("produce {TOPIC} --value later")).succeeds();
+    take(&broker, "--ack reject");
+    trim(&broker, "end");
+    until("the job without a letter is forgotten", || broker.has_logged("deleted before a redrive"));
+    name_topic("dlq.all");
+    assert_says(&redrive(&broker, "--yes").run(), "sent 1 job back to shares as new");
+    assert_eq!(take(&broker, ""), "job\n");
+}
+
+#[test]
+fn a_job_that_compaction_has_removed_is_not_reported_as_sent() {
+    let broker = BrokerProcess::start(&["log.cleaner.backoff.ms=100"]);
+    reject(&broker, &[(GROUP, true)], "old\nnew\n");
+    let compacted = "cleanup.policy=compact max.compaction.lag.ms=100 min.cleanable.dirty.ratio=0";
+    ottla(&broker, &format!("config set topic:{TOPIC} {compacted} --yes"));
+    until("the older job is removed", || records(&broker, TOPIC).len() == 1);
+    let sent = redrive(&broker, "").run();
+    assert_says(&sent, "sent 1 job back");
+    assert_says(&sent, "1 with a newer record of their key");
+    assert_eq!(take(&broker, ""), "new\n");
+}
+
 /// Writes letters as Apache Kafka and release 0.5 do, for jobs that no list has.
 fn write_old_letters(broker: &BrokerProcess, count: usize) {
     reject(broker, &[(GROUP, true)], "first\n");

@@ -86,17 +86,16 @@ impl Share {
         Ok(())
     }
 
-    /// Stores that the log no longer has some of the failed jobs. They stay listed if they may have dead letters.
+    /// Stores that the log no longer has some of the failed jobs. They stay listed if they may have dead letters, also if the group
+    /// turns those off later, because a redrive takes the letter of an unlisted job for sent.
     async fn prune(&self, report: &Report) -> Result<(), ApiError> {
         let group = &*report.group_id;
         let partition = report.partition();
         let log_start = self.log_start_offset(partition)?;
-        let has_deleted = report.first_offset.is_some_and(|first| first < log_start.0);
-        if has_deleted {
-            self.change_failed_jobs(group, partition, FailedJobsChange::Deleted(log_start)).await?;
-        }
-        if (has_deleted || report.counts.deleted > 0) && !self.dead_letters.is_enabled(group) {
-            let deleted = FailedJobsChange::Forget(std::iter::once(0..log_start.0).collect());
+        let Some(first) = report.first_offset.filter(|first| *first < log_start.0) else { return Ok(()) };
+        self.change_failed_jobs(group, partition, FailedJobsChange::Deleted(log_start)).await?;
+        if !self.dead_letters.is_enabled(group) {
+            let deleted = FailedJobsChange::Forget(std::iter::once(first..log_start.0).collect());
             let count = self.change_failed_jobs(group, partition, deleted).await?;
             let (partition, _) = self.partitions.led(partition)?;
             tracing::warn!(group, partition = %partition.id(), count, %log_start, "failed jobs were deleted before a redrive");

@@ -139,7 +139,9 @@ impl SharePartition {
             AcknowledgeType::Accept => Settled::Acknowledged,
             AcknowledgeType::Reject => self.config.archived(ArchiveCause::Rejected),
             AcknowledgeType::Gap => Settled::Gap,
-            AcknowledgeType::Release | AcknowledgeType::Renew => self.after_failure(now, run),
+            AcknowledgeType::Release | AcknowledgeType::Renew | AcknowledgeType::Cancel => {
+                self.after_failure(now, run)
+            }
         }
     }
 

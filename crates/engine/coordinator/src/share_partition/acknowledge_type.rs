@@ -11,10 +11,18 @@ pub enum AcknowledgeType {
     Reject = 3,
     /// The member needs more time.
     Renew = 4,
+    /// No worker has seen the record, so its delivery does not count. Only a receipt can say so.
+    Cancel = 5,
 }
 
 impl AcknowledgeType {
-    /// Returns `None` for an unknown id.
+    /// Like [`Self::from_id`], with the type that Kafka lacks.
+    #[must_use]
+    pub fn of_receipt(id: u8) -> Option<Self> {
+        if id == Self::Cancel as u8 { Some(Self::Cancel) } else { Self::from_id(id.cast_signed()) }
+    }
+
+    /// Returns `None` for an id that Kafka does not know.
     #[must_use]
     pub fn from_id(id: i8) -> Option<Self> {
         [Self::Gap, Self::Accept, Self::Release, Self::Reject, Self::Renew]

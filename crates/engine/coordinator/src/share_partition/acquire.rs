@@ -155,8 +155,7 @@ impl SharePartition {
         for records in acquired {
             self.window.change(records.first_offset.0..records.last_offset.0 + 1, |_, run| {
                 if run.is_acquired_by(member_id) && run.delivery_count == records.delivery_count {
-                    run.state = State::AVAILABLE;
-                    run.delivery_count -= 1;
+                    run.cancel_delivery();
                     effects = vec![Effect::Wake];
                 }
             });

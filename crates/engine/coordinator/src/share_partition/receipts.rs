@@ -31,7 +31,7 @@ pub struct Claim {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ClaimStatus {
-    /// The claim succeeds with the write that was returned, or at once if it is a renewal.
+    /// The claim succeeds with the write that was returned, or at once if it is a renewal or a cancellation.
     Applied,
     /// The same claim has succeeded before.
     Repeated,
@@ -63,11 +63,7 @@ pub fn holder_id(holder: u64) -> Arc<str> {
 
 impl SharePartition {
     /// Applies each of `claims` on its own. Returns their statuses in the same order.
-    pub fn acknowledge_claims(
-        &mut self,
-        now: Instant,
-        claims: &[Claim],
-    ) -> (Vec<ClaimStatus>, Option<Effect>) {
+    pub fn acknowledge_claims(&mut self, now: Instant, claims: &[Claim]) -> (Vec<ClaimStatus>, Vec<Effect>) {
         let mut changes = Changes::default();
         let mut statuses = Vec::with_capacity(claims.len());
         for of_holder in claims.chunk_by(|one, other| one.holder == other.holder) {
@@ -77,7 +73,8 @@ impl SharePartition {
         }
         // Claims come in any order.
         changes.batches.sort_unstable_by_key(|batch| batch.first_offset);
-        (statuses, self.persist(changes))
+        let wake = claims.iter().any(|claim| claim.kind == AcknowledgeType::Cancel).then_some(Effect::Wake);
+        (statuses, self.persist(changes).into_iter().chain(wake).collect())
     }
 
     fn apply_claim(
@@ -108,6 +105,8 @@ impl SharePartition {
         }
         if is_renewal {
             self.renew(now, range);
+        } else if kind == AcknowledgeType::Cancel {
+            self.window.change(range, |_, run| run.cancel_delivery());
         } else {
             self.settle(range, changes, |this, run| this.outcome(now, kind, run));
             changes.receipts.push((holder, offset, kind));

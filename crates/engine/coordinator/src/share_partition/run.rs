@@ -102,6 +102,12 @@ impl Run {
         self.key == Key::Unknown && matches!(self.state, State::Available { .. })
     }
 
+    /// Undoes an acquisition.
+    pub(super) fn cancel_delivery(&mut self) {
+        self.state = State::AVAILABLE;
+        self.delivery_count -= 1;
+    }
+
     pub(super) fn is_acquired_by(&self, member_id: &str) -> bool {
         matches!(&self.state, State::Acquired(lock) if &*lock.member_id == member_id)
     }

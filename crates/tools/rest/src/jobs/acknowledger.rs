@@ -20,7 +20,7 @@ use crate::resources::Reservation;
 /// Limit on the receipts of one request, so that it fits any broker's limit on a decoded request.
 pub(super) const RECEIPTS_MAX: usize = 2_000;
 
-/// Kafka's acknowledgement types.
+/// Kafka's acknowledgement types, and one of Ottla's.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Outcome {
     /// The offset has no record.
@@ -29,6 +29,8 @@ pub(super) enum Outcome {
     Release = 2,
     Reject = 3,
     Renew = 4,
+    /// No caller has seen the job, so its delivery does not count.
+    Cancel = 5,
 }
 
 /// The error code for each receipt of a submission.

@@ -149,10 +149,10 @@ impl Fetcher {
     }
 }
 
-/// Releases jobs that no caller will get, so that they need not wait for their locks to expire.
+/// Returns jobs that no caller will get, so that they neither use up a delivery nor wait for their locks to expire.
 pub(super) fn release(acknowledger: &Arc<Acknowledger>, group: &Str, jobs: &[Job]) {
     if let Some(first) = jobs.first() {
-        let receipts = jobs.iter().map(|job| (job.receipt, Outcome::Release)).collect();
+        let receipts = jobs.iter().map(|job| (job.receipt, Outcome::Cancel)).collect();
         acknowledger.send_later(group, first.origin.leader, receipts);
     }
 }
@@ -208,7 +208,7 @@ impl Decoded {
             match records.next_if(|record| record.offset == offset) {
                 Some(record) => self.jobs.push((record, receipt)),
                 None if offset < end => self.others.push((receipt, Outcome::Gap)),
-                None if visited.is_ok() => self.others.push((receipt, Outcome::Release)),
+                None if visited.is_ok() => self.others.push((receipt, Outcome::Cancel)),
                 // The lock of an unreadable job expires, so that a Kafka client has time to take it instead.
                 None => {}
             }

@@ -76,7 +76,7 @@ pub(super) async fn receive(call: Call<'_>) -> Result<Response, Failure> {
     Ok(Response::json(200, written.await?))
 }
 
-/// After a failure the jobs stay locked. Releasing them would use up their deliveries within one short outage.
+/// After a failure the jobs stay locked. Returned at once, they would be fetched again and again during an outage.
 async fn find_schemas(client: &Client, jobs: &[Job]) -> Result<Vec<[Option<Encoded>; 2]>, Failure> {
     let records: Vec<Record> = jobs.iter().map(|job| job.record.clone()).collect();
     for _ in 1..SCHEMA_ATTEMPTS {

@@ -71,7 +71,7 @@ fn by_partition(
     }
     let mut partitions = BTreeMap::<_, Vec<_>>::new();
     for (index, (receipt, kind)) in receipts.into_iter().enumerate() {
-        if let Some(kind) = AcknowledgeType::from_id(kind.cast_signed()) {
+        if let Some(kind) = AcknowledgeType::of_receipt(kind) {
             partitions.entry((receipt.topic_id, receipt.partition)).or_default().push((index, receipt, kind));
         }
     }

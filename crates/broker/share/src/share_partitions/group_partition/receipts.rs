@@ -34,7 +34,7 @@ impl GroupPartition {
             may_inherit: Some(delivery.load_id) == previous_load_id && now < delivery.expires_at,
         };
         let claims: Vec<_> = receipts.map(claim).collect();
-        let (statuses, write) = open.core.acknowledge_claims(Instant::now(), &claims);
-        Ok((statuses, self.apply_and_confirm(open, Vec::from_iter(write))))
+        let (statuses, effects) = open.core.acknowledge_claims(Instant::now(), &claims);
+        Ok((statuses, self.apply_and_confirm(open, effects)))
     }
 }

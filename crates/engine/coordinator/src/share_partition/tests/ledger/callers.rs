@@ -78,7 +78,7 @@ impl Queue {
             _ => ClaimStatus::Refused,
         };
         let claim = Claim { offset: Offset(offset), delivery_count, holder: fetch, kind, may_inherit };
-        let (statuses, write) = self.partition.acknowledge_claims(self.now(), &[claim]);
+        let (statuses, effects) = self.partition.acknowledge_claims(self.now(), &[claim]);
         assert_eq!(statuses, [expected], "{receipt:?} {kind:?} {:?}", self.jobs[&offset]);
         match expected {
             ClaimStatus::Applied => {
@@ -90,6 +90,6 @@ impl Queue {
             ClaimStatus::Repeated => self.callers.repeated += 1,
             _ => self.callers.refused += 1,
         }
-        self.apply(Vec::from_iter(write));
+        self.apply(effects);
     }
 }
