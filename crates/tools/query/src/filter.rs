@@ -35,13 +35,18 @@ impl Filter {
     }
 
     pub fn is_true<'a>(&self, record: impl Into<Decoded<'a>>) -> bool {
-        self.evaluate(record.into(), Budget::unlimited()) == Some(true)
+        self.try_match(record) == Some(true)
+    }
+
+    /// Like [`Self::is_true`], but returns `None` if the filter cannot be evaluated for the record.
+    pub fn try_match<'a>(&self, record: impl Into<Decoded<'a>>) -> Option<bool> {
+        self.evaluate(record.into(), Budget::unlimited())?.ok()
     }
 
     /// Like [`Self::is_true`], but returns `None` if the record would take too much time or memory.
     pub fn is_true_within_limits<'a>(&self, record: impl Into<Decoded<'a>>) -> Option<bool> {
         let decoded = record.into();
-        self.evaluate(decoded, Budget::new(decoded.record.size_bytes()))
+        Some(self.evaluate(decoded, Budget::new(decoded.record.size_bytes()))? == Ok(true))
     }
 
     /// Returns whether the filter may have matched the record that `tombstone` deletes, whose value and headers are unknown.
@@ -72,7 +77,8 @@ impl Filter {
         }
     }
 
-    fn evaluate(&self, decoded: Decoded<'_>, budget: Budget) -> Option<bool> {
+    /// Returns `None` if the budget is exhausted, and an error if the record counts as omitted.
+    fn evaluate(&self, decoded: Decoded<'_>, budget: Budget) -> Option<Result<bool, ()>> {
         let input = Input::of_record(decoded, &self.fields, &self.names, budget);
         let result = self.condition.condition(&input);
         if input.budget.is_exhausted() {
@@ -82,7 +88,7 @@ impl Filter {
         if let Err(reason) = &result {
             self.omissions.add(|| fault::position(decoded.record), reason);
         }
-        Some(result == Ok(Some(true)))
+        Some(result.map(|truth| truth == Some(true)).map_err(drop))
     }
 
     /// Describes the records so far for which the filter could not be evaluated, if there are any.

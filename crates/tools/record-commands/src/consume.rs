@@ -178,7 +178,8 @@ async fn consume(session: &Session, args: &ConsumeArgs) -> Result<Outcome, Failu
         schemas: Schemas::new(session, &args.schemas).await?,
         filter: args.filter.as_ref(),
         stdout: Stdout::new()?,
-        reports_omission: args.follow && !args.skip_unreadable,
+        reports_omission: args.follow && !args.is_member() && !args.skip_unreadable,
+        stops_at_omission: args.is_member() && !args.skip_unreadable,
         left: args.count.unwrap_or(u64::MAX),
     };
     let mut stop = Stop::new();

@@ -225,6 +225,23 @@ fn share_group_acknowledges_only_what_was_printed() {
 }
 
 #[test]
+fn a_group_stops_at_a_record_for_which_the_filter_cannot_be_evaluated() {
+    let fixture = queue();
+    fixture.stdout_of(&["config", "set", "group:q", "share.delivery.count.limit=10"]);
+    fixture.fill("jobs", "1", "k:1\nk:seven\nk:3\n");
+    let as_worker = [&TAKE[..], &["--unmatched", "accept"]].concat();
+    let as_consumer = ["consume", "jobs", "--group", "g", "--yes"];
+    for (args, printed) in
+        [(&as_consumer[..], "1\n"), (&as_worker, "1\n"), (&[&as_worker[..], &["--exec", "cat"]].concat(), "")]
+    {
+        let stopped = fixture.tool(args).args(["--filter", "value > 0"]).run();
+        assert!(stopped.code == Some(1) && stopped.stdout == printed, "{stopped}");
+    }
+    assert_eq!(fixture.tool(&TAKE).stdout(), "seven\n3\n");
+    assert_eq!(fixture.tool(&as_consumer).stdout(), "seven\n3\n");
+}
+
+#[test]
 fn queue_whose_state_is_unavailable_does_not_look_empty() {
     let settings = [
         "offsets.topic.num.partitions=1",

@@ -151,6 +151,35 @@ fn repartitioning_places_keys_as_their_producers_do() {
 }
 
 #[test]
+fn a_copy_asks_before_it_merges_the_partitions_of_a_key() {
+    let fixture = Fixture::new(&[]);
+    let ottla = |line: &str| fixture.words(line);
+    let write = |value: &str| {
+        let lines: String = (0..40).map(|key| format!("{key}:{value}\n")).collect();
+        ottla("produce grown -K : --partitioner murmur2").stdin(lines).succeeds();
+    };
+    for topic in ["grown -n 3", "two -n 2", "one -n 1"] {
+        ottla(&format!("topic create {topic}")).succeeds();
+    }
+    write("old");
+    ottla("topic add-partitions grown --to 4 --yes").succeeds();
+    write("new");
+    for target in ["two", "two --partitioner murmur2", "new --partitioner murmur2", "one"] {
+        expect_question(|| ottla(&format!("topic copy grown {target}")), "can change their order");
+    }
+    ottla("topic copy grown same").succeeds();
+}
+
+#[test]
+fn a_resumed_copy_is_incomplete_if_the_source_has_deleted_some_of_its_records() {
+    let fixture = Fixture::new(&[]);
+    fixture.fill("t", "1", "k:1\nk:2\nk:3\n");
+    fixture.words("topic trim t --before 2 --yes").succeeds();
+    expect(fixture.words("topic copy t copy --resume 0:0-3"), 1, "has deleted the offsets from 0 to 1");
+    assert_eq!(fixture.words("consume copy").stdout(), "3\n");
+}
+
+#[test]
 fn a_new_topic_gets_the_replicas_and_inherited_settings_that_its_cluster_allows() {
     let cluster = Cluster::start(3, &["default.replication.factor=1", "log.retention.ms=-1"]);
     let ottla = |line: &str| cluster.ottla_via(1, &line.split(' ').collect::<Vec<_>>());

@@ -18,6 +18,7 @@ mod writer;
 use std::sync::Arc;
 
 use client::{Producer, ProducerOptions};
+use query::Filter;
 use serde_json::{Value, json};
 
 use crate::common::Session;
@@ -70,10 +71,20 @@ pub(super) async fn run(session: &Session, args: &CopyArgs) -> Result<Outcome, F
     tally.count();
     obstacles.extend(failures(&scan.unavailable().collect::<Vec<_>>()));
     obstacles.extend(stopped.filter(|_| !tally.rest.to_string().is_empty()));
+    if obstacles.is_empty() && tally.failure.is_none() && tally.copied < records {
+        obstacles.push(missing(records - tally.copied, args));
+    }
     let line = format!("copied {} records from {name} to {}", count(tally.copied), args.to_topic);
     let item =
         json!({ "from": name, "to": args.to_topic, "records": tally.copied, "unknown": tally.unknown });
     Ok(report(session, tally, obstacles, &line, item))
+}
+
+/// Explains why the copy has found fewer records than its plan.
+fn missing(number: u64, args: &CopyArgs) -> Failure {
+    let omitted = args.filter.as_ref().and_then(Filter::omitted);
+    let cause = omitted.unwrap_or_else(|| "the source has deleted or compacted them meanwhile".to_owned());
+    Failure::new("INCOMPLETE", format!("the copy lacks {} of its plan: {cause}", records(number)))
 }
 
 fn route(session: &Session, args: &CopyArgs) -> Result<Route, Failure> {
@@ -85,8 +96,7 @@ fn route(session: &Session, args: &CopyArgs) -> Result<Route, Failure> {
     Ok(Route { from, to })
 }
 
-/// Reports a copy or a dry run. One that a write error, an offline partition, an open transaction or a signal has left incomplete fails,
-/// and says how to resume it.
+/// Reports a copy or a dry run. One that is incomplete fails, and says how to resume it if that is possible.
 fn report(session: &Session, tally: Tally, obstacles: Vec<Failure>, line: &str, mut item: Value) -> Outcome {
     let mut outcome = new_outcome(session);
     let is_complete = obstacles.is_empty() && tally.failure.is_none();

@@ -16,7 +16,7 @@ use tokio::net::unix::pipe::Sender;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::time::timeout;
 
-use super::printer::Printer;
+use super::printer::{Fate, Printer};
 use super::source::{Source, warn};
 use super::stdout::Stop;
 use crate::ui::Failure;
@@ -65,7 +65,7 @@ impl Worker<'_> {
         printer.left > 0 && self.stop.requested().now_or_never().is_none()
     }
 
-    /// Runs and acknowledges one job. After an error, the job is released when the source is closed.
+    /// Runs and acknowledges one job. After an error, or if the read stops at it, the job is released when the source is closed.
     async fn work(
         &mut self,
         source: &mut Source,
@@ -74,14 +74,16 @@ impl Worker<'_> {
     ) -> Result<(), Failure> {
         let queue = source.queue().ok_or_else(|| Failure::usage("--exec needs --share-group".to_owned()))?;
         let outcome = Box::pin(async {
-            match printer.format_one(job.clone()).await {
-                Some(input) => self.execute(&job, &input).await.map(Some),
-                None => Ok(None),
+            let mut input = Vec::new();
+            match printer.format_one(job.clone(), &mut input).await {
+                Fate::Printed => self.execute(&job, &input).await.map(Ok),
+                skipped => Ok(Err(skipped)),
             }
         });
         match queue.consumer.renewing(outcome).await? {
-            Some(outcome) => queue.consumer.acknowledge(&job.topic, job.partition, job.offset, outcome),
-            None => queue.note_unmatched(&job),
+            Ok(outcome) => queue.consumer.acknowledge(&job.topic, job.partition, job.offset, outcome),
+            Err(Fate::Unmatched) => queue.note_unmatched(&job),
+            Err(_) => return Ok(()),
         }
         tokio::select! {
             biased;

@@ -15,7 +15,7 @@ pub(super) enum Fate {
     Printed,
     /// The filter rejected it.
     Unmatched,
-    /// It came after the last record that `--count` allows.
+    /// It came after the last record that `--count` allows, or the read stops at it.
     Unread,
 }
 
@@ -24,6 +24,8 @@ pub(super) struct Printer<'a> {
     pub(super) filter: Option<&'a Filter>,
     /// Whether the first record for which the filter cannot be evaluated is still to be reported at once.
     pub(super) reports_omission: bool,
+    /// Whether the read stops at that record instead. A group would otherwise commit or acknowledge it unseen.
+    pub(super) stops_at_omission: bool,
     pub(super) format: Format,
     pub(super) stdout: Stdout,
     /// Number of records that may still be printed. Zero after the reader has closed the pipe.
@@ -33,6 +35,25 @@ pub(super) struct Printer<'a> {
 impl Printer<'_> {
     pub(super) fn matches(&self, row: &Row) -> bool {
         self.filter.is_none_or(|filter| filter.is_true(row))
+    }
+
+    /// Formats a record into `out` if it matches.
+    fn select(&mut self, row: &Row, out: &mut Vec<u8>) -> Fate {
+        if self.left == 0 {
+            return Fate::Unread;
+        }
+        match self.filter.map_or(Some(true), |filter| filter.try_match(row)) {
+            Some(true) => {
+                self.format.write(row, out);
+                self.left -= 1;
+                Fate::Printed
+            }
+            None if self.stops_at_omission => {
+                self.left = 0;
+                Fate::Unread
+            }
+            Some(false) | None => Fate::Unmatched,
+        }
     }
 
     /// Prints the records that match, and passes each record to `note`. Returns false if the reader has closed the pipe,
@@ -46,16 +67,7 @@ impl Printer<'_> {
         while records.len() > 0 && self.left > 0 {
             let mut out = Vec::new();
             for row in self.schemas.decode(&mut records).await {
-                let fate = match self.left {
-                    0 => Fate::Unread,
-                    _ if !self.matches(&row) => Fate::Unmatched,
-                    _ => {
-                        self.format.write(&row, &mut out);
-                        self.left -= 1;
-                        Fate::Printed
-                    }
-                };
-                note(&row.record, fate);
+                note(&row.record, self.select(&row, &mut out));
             }
             self.report_omission();
             if !self.write(out).await? {
@@ -66,15 +78,12 @@ impl Printer<'_> {
         Ok(true)
     }
 
-    /// Formats a record instead of printing it. Returns `None` if it does not match.
-    pub(super) async fn format_one(&mut self, record: Record) -> Option<Vec<u8>> {
+    /// Formats a record into `out` instead of printing it.
+    pub(super) async fn format_one(&mut self, record: Record, out: &mut Vec<u8>) -> Fate {
         let row = self.schemas.decode(&mut vec![record].into_iter()).await.pop();
-        let row = row.filter(|row| self.matches(row));
+        let fate = row.map_or(Fate::Unmatched, |row| self.select(&row, out));
         self.report_omission();
-        let mut out = Vec::new();
-        self.format.write(&row?, &mut out);
-        self.left -= 1;
-        Some(out)
+        fate
     }
 
     fn report_omission(&mut self) {

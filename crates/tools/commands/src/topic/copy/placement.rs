@@ -38,29 +38,39 @@ impl Placement {
         let partitions = target.destination.partition_count;
         let by_key = |partitioner| Self::ByKey { partitioner, partitions };
         let may_keep = target.has_partitions_of(source) && !keys.change;
-        if let Some(partitioner) = keys.partitioner {
-            return Ok(by_key(partitioner));
-        }
         let is_hash_irrelevant = !keys.exist || partitions == 1;
-        if may_keep && (is_hash_irrelevant || !target.has_records) {
+        if may_keep && keys.partitioner.is_none() && (is_hash_irrelevant || !target.has_records) {
             return Ok(Self::Kept);
         }
-        if is_hash_irrelevant {
-            return Ok(by_key(Partitioner::default()));
+        if !keys.exist {
+            return Ok(by_key(keys.partitioner.unwrap_or_default()));
         }
-        let of_source = match partitioning::detect(&route.from.cluster, &source.name).await {
-            Ok(placement) => {
-                if !may_keep && !placement.earlier_counts.is_empty() {
-                    plan.destroys(format!(
-                        "Partitions were added to {}, so a key's records from before and after that can change their order.",
-                        source.name
-                    ));
-                }
-                Ok(placement.partitioner)
-            }
-            Err(PlacementError::Grown { partitioner, .. }) => Ok(partitioner),
-            Err(error) => Err(error),
+        let (of_source, has_grown) = match partitioning::detect(&route.from.cluster, &source.name).await {
+            Ok(placement) => (Ok(placement.partitioner), !placement.earlier_counts.is_empty()),
+            Err(PlacementError::Grown { partitioner, .. }) => (Ok(partitioner), false),
+            Err(error) => (Err(error), false),
         };
+        let placement = match keys.partitioner.or(is_hash_irrelevant.then(Partitioner::default)) {
+            Some(partitioner) => by_key(partitioner),
+            None => Self::like_producers(route, target, of_source, may_keep, plan).await?,
+        };
+        if has_grown && matches!(placement, Self::ByKey { .. }) {
+            plan.destroys(format!(
+                "Partitions were added to {}, so a key's records from before and after that can change their order.",
+                source.name
+            ));
+        }
+        Ok(placement)
+    }
+
+    /// Follows the producers of the target, or else those of the source.
+    async fn like_producers(
+        route: &Route,
+        target: &Target,
+        of_source: Result<Partitioner, PlacementError>,
+        may_keep: bool,
+        plan: &mut Plan,
+    ) -> Result<Self, Failure> {
         let of_target = other_partitioner(route, target, of_source.as_ref().ok().copied()).await;
         let partitioner = match of_target {
             Ok(Some(partitioner)) if !may_keep || of_source.is_ok() => partitioner,
@@ -69,7 +79,7 @@ impl Placement {
             Err(error) => return Err(refusal(&error)),
         };
         plan.warn(format!("Keys are placed by {partitioner}, which the producers must use too. --partitioner chooses another."));
-        Ok(by_key(partitioner))
+        Ok(Self::ByKey { partitioner, partitions: target.destination.partition_count })
     }
 
     /// Returns `None` if any partition will do.

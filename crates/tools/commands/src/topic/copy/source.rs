@@ -30,6 +30,7 @@ impl Extent {
         [start, end]: [Seek; 2],
     ) -> Result<Self, Failure> {
         refuse_unwritten_offsets(&session.cluster, &topic.name, &wanted).await?;
+        let mut obstacles = deleted_offsets(&session.cluster, &topic.name, &wanted).await?;
         // The end must include the records behind an open transaction.
         let options = ReaderOptions { committed_only: false, ..ReaderOptions::default() };
         let mut reader = RangeReader::new(Arc::clone(&session.cluster), options);
@@ -40,7 +41,7 @@ impl Extent {
         OutageLog::default().warn(session.common.quiet, reader.unavailable());
         reader.locate().await;
         wanted.0.extend(reader.ranges().map(|(_, index, range)| (index, Some(range))));
-        let mut obstacles = failures(&reader.unavailable().collect::<Vec<_>>());
+        obstacles.extend(failures(&reader.unavailable().collect::<Vec<_>>()));
         let mut readable: Ranges =
             wanted.0.iter().filter_map(|(index, range)| Some((*index, range.clone()?))).collect();
         readable.retain(|_, range| !range.is_empty());
@@ -70,4 +71,18 @@ async fn refuse_unwritten_offsets(cluster: &Cluster, topic: &str, rest: &Rest) -
         }
     }
     Ok(())
+}
+
+/// Returns a failure for each range whose beginning the source has deleted since the copy that is resumed.
+async fn deleted_offsets(cluster: &Cluster, topic: &str, rest: &Rest) -> Result<Vec<Failure>, Failure> {
+    let ranges = || rest.0.iter().filter_map(|(index, range)| Some((*index, range.as_ref()?.start)));
+    let wanted: Vec<_> = ranges().map(|(index, _)| Wanted::new(topic, index, OffsetSpec::Earliest)).collect();
+    let listed = ranges().zip(offsets::list(cluster, &wanted, false).await?);
+    let deleted = listed.filter_map(|((index, start), (_, earliest))| {
+        let earliest = earliest.ok().filter(|earliest| earliest.offset > start)?.offset;
+        let message =
+            format!("--resume: {topic}-{index} has deleted the offsets from {start} to {}", earliest - 1);
+        Some(Failure::new("INCOMPLETE", message))
+    });
+    Ok(deleted.collect())
 }

@@ -80,6 +80,9 @@ impl Rows {
         if let [b's' | b'S', b'e' | b'E', b'p' | b'P', b'=', declared]
         | [b'"', b's', b'e', b'p', b'=', declared, b'"'] = self.current[..]
         {
+            if !declared.is_ascii() {
+                return Err(invalid("the delimiter after sep= is not an ASCII character"));
+            }
             self.delimiter.get_or_insert(declared);
             if !self.advance()? {
                 return Ok(None);

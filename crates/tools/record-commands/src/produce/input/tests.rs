@@ -284,6 +284,7 @@ fn csv_reads_the_same_as_spreadsheets_and_people_write_it() {
     ] {
         assert_refused("--csv", wrong, reason);
     }
+    assert_refused("--csv --encoding binary", b"sep=\xa9\n\xc3\xa9,b\n1,2\n", "not an ASCII character");
     assert_refused("--csv --key-field a", "Orders\na,b\n", "remove any title");
     assert_refused("--csv --key-field key", "a,b\n", "no column \"key\"; it has \"a\", \"b\"");
 }
