@@ -111,8 +111,11 @@ impl Budget {
 
     /// Counts a schema that has been parsed.
     pub(crate) fn spend(&mut self, schema: &StoredSchema) {
-        self.bytes_left =
-            self.bytes_left.saturating_sub(SCHEMA_BYTES + schema.source_bytes.load(Ordering::Relaxed));
+        self.spend_text(schema.source_bytes.load(Ordering::Relaxed));
+    }
+
+    pub(crate) fn spend_text(&mut self, bytes: usize) {
+        self.bytes_left = self.bytes_left.saturating_sub(SCHEMA_BYTES + bytes);
     }
 
     pub(crate) fn is_spent(&self) -> bool {

@@ -105,12 +105,18 @@ impl Interval {
         Instant::from_ns(ns.checked_add(Self { months: 0, ..self }.length_ns())?)
     }
 
+    /// Returns the time of an interval, unless its microseconds exceed 64 bits, as in DuckDB. No sum of such times overflows.
+    #[must_use]
+    pub fn checked_ns(ns: i128) -> Option<i128> {
+        i64::try_from(ns / i128::from(MICROSECOND_NS)).is_ok().then_some(ns)
+    }
+
     #[must_use]
     pub fn checked_add(self, other: Self) -> Option<Self> {
         Some(Self {
             months: self.months.checked_add(other.months)?,
             days: self.days.checked_add(other.days)?,
-            ns: self.ns.checked_add(other.ns)?,
+            ns: Self::checked_ns(self.ns.checked_add(other.ns)?)?,
         })
     }
 
@@ -132,7 +138,7 @@ impl Interval {
         Some(Self {
             months: (months / one).try_into().ok()?,
             days: (days / one).try_into().ok()?,
-            ns: ns / one,
+            ns: Self::checked_ns(ns / one)?,
         })
     }
 }

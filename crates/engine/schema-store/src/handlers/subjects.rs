@@ -6,6 +6,7 @@ use security::acl::Operation;
 
 use super::candidate::{Candidate, Visibility};
 use super::request::Request;
+use crate::cache::Budget;
 use crate::call::Selector;
 use crate::error::{Error, code};
 use crate::response::Response;
@@ -155,7 +156,15 @@ pub(super) fn look_up(request: &Request<'_>, subject: &Subject) -> Result<Respon
     if visibility == Visibility::Referenced {
         request.access.require_read(subject)?;
     }
+    let mut budget = Budget::new();
     for other in namesakes(request, subject).take_while(|_| include_deleted) {
+        // The body is parsed for each context, because its references are those of that context.
+        budget.spend_text(candidate.content.text.len());
+        if budget.is_spent() {
+            return Err(Error::invalid_schema(format!(
+                "the schema is too large to search every context that has {subject}; name the context in the subject"
+            )));
+        }
         if let Some(version) = sought(request, &other, Visibility::All).ok().and_then(|it| it.find(true)) {
             // Another node may just have registered the schema in the default context.
             return Ok(Response::ok(request.describe(version).finish()).miss_if(true));

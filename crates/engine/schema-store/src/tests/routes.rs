@@ -311,3 +311,13 @@ fn a_converter_finds_the_version_of_a_schema_in_another_context_and_a_producer_d
     registry.register("t", &schema(1));
     assert_eq!(registry.ok(look_up, &schema(1))["subject"], "t");
 }
+
+#[test]
+fn a_look_up_does_not_parse_a_large_schema_for_any_number_of_contexts() {
+    let mut registry = Registry::default();
+    (0..100).for_each(|context| _ = registry.register(&format!(":.c{context}:t"), &schema(1)));
+    let look_up = "POST /subjects/t?deleted=true";
+    registry.fails(40401, look_up, &schema(2));
+    let large = json!({ "schema": record_text(&"R".repeat(900_000), "") });
+    registry.fails(42201, look_up, &large);
+}

@@ -113,7 +113,8 @@ impl State {
             Self::Values(values) => {
                 let start = values.len();
                 match kind {
-                    AggregateKind::Join { order, .. } => {
+                    AggregateKind::Join { order, separator } => {
+                        memory.take(separator.len(), Purpose::Quantiles)?;
                         values.extend(
                             before[before.len() - order.len()..]
                                 .iter()

@@ -97,7 +97,7 @@ impl Sum {
             Some(Interval {
                 months: (months / divisor).try_into().ok()?,
                 days: (days / divisor + month_days / divisor).try_into().ok()?,
-                ns: if divisor == 1 { ns } else { ns / divisor / 1000 * 1000 },
+                ns: Interval::checked_ns(if divisor == 1 { ns } else { ns / divisor / 1000 * 1000 })?,
             })
         };
         Ok(Value::from(fitting().ok_or(OVERFLOW)?))

@@ -46,9 +46,10 @@ impl<'a> Lowering<'a> {
         let Some(mut argument) = arguments.pop() else { return Err(usage(name)) };
         if let Some(filter) = call.filter {
             // Aggregates skip null.
-            let condition = self.lower(filter, scope)?;
             for expr in arguments.iter_mut().chain([&mut argument]) {
-                *expr = Expr::Call(Op::Case { has_operand: false }, vec![condition.clone(), expr.clone()]);
+                // Lowered for each, so that every copy counts towards the statement's size.
+                let condition = self.lower(filter, scope)?;
+                *expr = Expr::Call(Op::Case { has_operand: false }, vec![condition, expr.clone()]);
             }
         }
         let supply = |expr| (Aggregate { kind: AggregateKind::Argument, is_distinct: false }, expr);

@@ -25,6 +25,10 @@ fn deep_and_long_statements_are_refused() {
     ]);
     exprs.push(nested("replace(", ", 'a', 'aaaaaaaaaa')", 20).replacen("(a,", "('a',", 1));
     exprs.push([r"a ~ '\pL{400}'"; 5].join(" or "));
+    exprs.push(format!(
+        "string_agg(a order by a{}) filter (where a = lpad('', 200000, 'x'))",
+        ",a".repeat(50)
+    ));
     for expr in exprs {
         let error = Query::parse(&format!("select {expr} from t"), NOW).map(drop).expect_err(&expr);
         assert!(error.len() < 400, "{error}");
@@ -79,6 +83,8 @@ fn memory_is_limited_and_the_error_says_what_to_change() {
     ] {
         assert_eq!(execute(text).unwrap().len(), rows, "{text}");
     }
+    let joined = format!("select string_agg(n, '{}') from t", "x".repeat(10_000));
+    assert!(matches!(super::execute(&parse(&joined), &all[..3], 20_000), Err(ExecutionError::Memory(_))));
     let same_key: Vec<_> =
         all.iter().map(|record| Record { key: all[0].key.clone(), ..record.clone() }).collect();
     assert_eq!(super::execute(&parse("select * from latest(t)"), &same_key, 20_000).unwrap().len(), 1);
@@ -158,5 +164,20 @@ fn what_does_not_depend_on_an_element_is_computed_once() {
         ("select len(list_filter(items, x -> x = list_max(items))) from t", "20000"),
     ] {
         assert_eq!(run(text, &all), expected);
+    }
+}
+
+#[test]
+fn a_huge_interval_is_an_error() {
+    for expr in [
+        "sum(interval '40000000000000000000000000 hours')",
+        "date_part('epoch', interval '47261439850130342 hours' * 1000000000 + interval '100000000 years')",
+        "sum(interval '2000000000 hours')",
+    ] {
+        let query = Query::parse(&format!("select {expr} from t"), NOW).ok();
+        assert!(
+            query.is_none_or(|query| execute(&query, &records(["1", "2"]), usize::MAX).is_err()),
+            "{expr}"
+        );
     }
 }
