@@ -73,6 +73,7 @@ impl Cluster {
             ("share.version", 0, 2),
             ("streams.version", 0, 1),
             ("eligible.leader.replicas.version", 0, 1),
+            ("ottla.level", 0, 7),
         ];
         BrokerRegistrationRequest {
             broker_id: fake.id,

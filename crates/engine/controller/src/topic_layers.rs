@@ -16,6 +16,7 @@
 
 use metadata::{ConfigImage, ConfigResource, MetadataImage};
 
+use crate::adoption::REMOTE_STORAGE;
 use crate::config_operation::ConfigOperation;
 use crate::config_rules::ConfigRules;
 use crate::tenant_rules::TenantRules;
@@ -100,6 +101,10 @@ impl TopicLayers {
             // `ottla table enable` repeats settings that may be in a user's file.
             (ConfigOperation::Inherit, Some(_)) if is_feature_key(key) && current.get(key) == value => {}
             (ConfigOperation::Inherit, _) => self.inherit(key, value.or(current.get(key))),
+            // Only a request that names the value is checked for remote segments that are still being deleted.
+            (ConfigOperation::Reset, _) | (_, None) if self.would_resume_tiering(key, operation) => {
+                self.inherit(key, Some("false"));
+            }
             (ConfigOperation::Reset, _) => {
                 let default = current.get(key).and(self.tenant_default(key)).map(str::to_owned);
                 self.inherit(key, default.as_deref());
@@ -107,6 +112,18 @@ impl TopicLayers {
             (_, Some(value)) => self.name(key, value),
             (_, None) => self.inherit(key, self.after_removal(key).as_deref()),
         }
+    }
+
+    /// Returns whether a removal or a reset would turn a topic's remote storage on again.
+    fn would_resume_tiering(&self, key: &str, operation: ConfigOperation) -> bool {
+        let is_on = |value: &str| value.trim().eq_ignore_ascii_case("true");
+        let next = || match operation {
+            ConfigOperation::Reset => self.tenant_default(key).map(str::to_owned),
+            _ => self.after_removal(key),
+        };
+        key == REMOTE_STORAGE
+            && self.stored.get(key).is_some_and(|it| !is_on(it))
+            && next().is_some_and(|it| is_on(&it))
     }
 
     fn name(&mut self, key: &str, value: &str) {
@@ -139,8 +156,8 @@ impl TopicLayers {
             self.mark(INHERITED, key)
         } else {
             // Release 0.5 copied a tenant's default without a mark, and that default may have changed since.
-            self.tenant_default(key)
-                .map(|default| if is_higher_limit(default, value) { default } else { value })
+            let keeps_more = |default| limits_records(key) && !is_higher_limit(default, value);
+            self.tenant_default(key).map(|default| if keeps_more(default) { value } else { default })
         };
         kept.map(str::to_owned)
     }
@@ -159,6 +176,14 @@ fn is_feature_key(key: &str) -> bool {
     (key.starts_with("ottla.") && key != "ottla.registry.protect")
         || key.starts_with("confluent.")
         || key == "errors.deadletterqueue.group.enable"
+}
+
+/// Returns whether another value of the key can delete records.
+fn limits_records(key: &str) -> bool {
+    key.contains("retention.")
+        || key.ends_with("compaction.lag.ms")
+        || key == "cleanup.policy"
+        || key.starts_with("remote.")
 }
 
 /// Returns whether both values are numbers, and `one` is the higher. A negative limit means none.
@@ -223,6 +248,36 @@ mod tests {
         for (stored, expected) in [("10", "10"), ("30", "30"), ("-1", "-1"), ("5", "10")] {
             let mut layers = unmarked(&[(RETENTION, stored)]);
             assert_eq!(step(&mut layers, RETENTION, Delete, ""), format!("inherited {expected}"));
+        }
+    }
+
+    #[test]
+    fn removing_an_unmarked_value_that_limits_no_records_gives_the_tenants_default() {
+        for (key, stored, default) in
+            [("unclean.leader.election.enable", "true", "false"), ("flush.messages", "1000", "1")]
+        {
+            let tenant_defaults = [(key, default)].into_iter().collect();
+            let mut layers = TopicLayers { tenant_defaults, ..unmarked(&[(key, stored)]) };
+            assert_eq!(step(&mut layers, key, Delete, ""), format!("inherited {default}"));
+        }
+    }
+
+    #[test]
+    fn only_a_value_turns_remote_storage_on_again() {
+        let tenant_defaults = [(REMOTE_STORAGE, "true")].into_iter().collect();
+        let mut layers = TopicLayers { tenant_defaults, ..unmarked(&[]) };
+        for (operation, value, expected) in [
+            (Inherit, "true", "inherited true"),
+            (Set, "false", "own false"),
+            (Delete, "", "inherited false"),
+            (Reset, "", "inherited false"),
+            (Set, "true", "own true"),
+        ] {
+            assert_eq!(
+                step(&mut layers, REMOTE_STORAGE, operation, value),
+                expected,
+                "{operation:?} {value}"
+            );
         }
     }
 

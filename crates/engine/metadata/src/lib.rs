@@ -28,7 +28,7 @@ pub use image::delegation_token::DelegationToken;
 pub use image::deleted_topic::{
     DeletedTopic, crash_in_deleted_topics, distrust_in_deleted_topics, forget_topics, remove_topic,
 };
-pub use image::feature_level::level_feature;
+pub use image::feature_level::{has_level, level_feature};
 pub use image::governance::{holds_governance, member_record, tenant_record};
 pub use image::mirror::{
     Mirror, MirrorKey, MirrorPhase, MirrorStep, MirrorTopic, ProducerIdSwap, Promotion, StopPoint,

@@ -21,8 +21,8 @@ use super::connection::{Connection, ResponseTimeouts};
 use super::options::PeerOptions;
 use crate::connect::{TIMED_OUT, connect_to, is_numeric, resolve};
 
-/// After a failed connection attempt, requests fail immediately for this long. Doubles with each failure.
 const BACKOFF_MAX: Duration = Duration::from_millis(500);
+/// After a failed connection attempt, requests fail immediately for this long.
 const BACKOFF: Backoff = Backoff::new(Duration::from_millis(50), BACKOFF_MAX);
 /// Length of the size field that precedes each frame.
 const FRAME_SIZE_LEN: usize = 4;

@@ -83,7 +83,10 @@ pub(crate) fn replace(
         rules.validate(resource, &change.name, change.value.as_deref())?;
         new.change(&change.name, ConfigOperation::Set, change.value.as_deref());
     }
-    finish(nodes.image, resource, changes, [&old, new.stored()], rules)
+    // This request must repeat every value that is to stay, so that is no choice of the operator's.
+    let changed: Vec<_> =
+        changes.iter().filter(|it| old.get(&it.name) != it.value.as_deref()).cloned().collect();
+    finish(nodes.image, resource, &changed, [&old, new.stored()], rules)
 }
 
 /// The settings of a resource while they are being changed.
@@ -286,7 +289,9 @@ fn check_min_insync_replicas(
 pub(crate) fn one_min_insync_replicas(image: &MetadataImage, rules: &dyn ConfigRules) -> Vec<MetadataRecord> {
     let mut records = Vec::new();
     for (resource, configs) in image.config_resources() {
-        let is_one_broker = resource.kind == ConfigResourceKind::Broker && !resource.name.is_empty();
+        // The mode of the minimum is stored under this key too, in a resource that is no broker's.
+        let is_one_broker =
+            resource.kind == ConfigResourceKind::Broker && resource.name.parse::<i32>().is_ok();
         if is_one_broker && configs.get(MIN_INSYNC_REPLICAS).is_some() {
             records.push(record(resource, MIN_INSYNC_REPLICAS, None));
         }

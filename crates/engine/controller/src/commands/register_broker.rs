@@ -19,6 +19,7 @@ use metadata::{
     write_topic_defaults,
 };
 use model::{ApiError, BrokerEpoch, BrokerId, ErrorCode, Offset, Uuid};
+use protocol::FeatureLevel;
 use protocol::records::metadata::register_broker_record::{
     BrokerEndpoint, BrokerFeature, RegisterBrokerRecord,
 };
@@ -163,6 +164,13 @@ fn check(image: &MetadataImage, broker: &BrokerRegistration) -> Result<(), ApiEr
             );
             return Err(ApiError::new(ErrorCode::InvalidRegistration, message));
         }
+    }
+    // It would ignore roles, tables and mirrors.
+    let oldest = FeatureLevel::GOVERNANCE;
+    if !metadata::has_level(&broker.features, oldest) && image.brokers().any(|other| other.has_level(oldest))
+    {
+        let message = "A broker before release 0.5 cannot join this cluster. Upgrade the broker.";
+        return Err(ApiError::new(ErrorCode::UnsupportedVersion, message));
     }
     for (name, level) in image.features() {
         let range = broker.features.iter().find(|range| *range.name == *name);

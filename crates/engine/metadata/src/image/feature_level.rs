@@ -20,10 +20,16 @@ pub fn level_feature() -> FeatureRange {
     }
 }
 
+/// Returns whether a broker that registers these features has `level`.
+#[must_use]
+pub fn has_level(features: &[FeatureRange], level: FeatureLevel) -> bool {
+    features.iter().any(|it| &*it.name == FEATURE && it.max_supported_version >= level.0)
+}
+
 impl BrokerImage {
     #[must_use]
     pub fn has_level(&self, level: FeatureLevel) -> bool {
-        self.features.iter().any(|it| &*it.name == FEATURE && it.max_supported_version >= level.0)
+        has_level(&self.features, level)
     }
 }
 

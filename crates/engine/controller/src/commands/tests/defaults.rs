@@ -1,7 +1,7 @@
 //! The replication factor and the minimum ISR of a cluster in which nobody has set them.
 
 use metadata::{ConfigResource, MinIsrMode};
-use model::BrokerId;
+use model::{BrokerId, ErrorCode};
 
 use super::{World, assigned, broker, topic};
 use crate::commands::alter_configs::{self, ConfigChange, ConfigOperation, MIN_INSYNC_REPLICAS, Nodes};
@@ -122,16 +122,33 @@ fn replacing_a_move_does_not_leave_a_single_replica_in_sync() {
     assert!(world.state().contains("isr 1,2 "), "{}", world.state());
 }
 
+fn minimum_of_one() -> ConfigChange {
+    ConfigChange {
+        name: MIN_INSYNC_REPLICAS.to_owned(),
+        operation: ConfigOperation::Set,
+        value: Some("1".to_owned()),
+    }
+}
+
+#[test]
+fn neither_repeating_all_settings_nor_enabling_eligible_replicas_ends_the_automatic_minimum() {
+    let mut world = World::with_automatic_minimum(&[1, 2, 3]);
+    let nodes = Nodes { image: &world.image, controllers: &[BrokerId(1)] };
+    let records =
+        alter_configs::replace(&nodes, &ConfigResource::default_broker(), &[minimum_of_one()], &TestRules);
+    world.apply(&records.unwrap());
+    assert_eq!(world.image.min_isr_mode(), MinIsrMode::Automatic);
+    world.eligible_leader_replicas(0);
+    world.eligible_leader_replicas(1);
+    assert_eq!(world.image.min_isr_mode(), MinIsrMode::Automatic);
+}
+
 #[test]
 fn setting_the_stored_value_makes_it_explicit() {
     let mut world = World::with_automatic_minimum(&[1, 2, 3]);
     world.silent(&[3]);
     world.silent(&[2]);
-    let set = ConfigChange {
-        name: MIN_INSYNC_REPLICAS.to_owned(),
-        operation: ConfigOperation::Set,
-        value: Some("1".to_owned()),
-    };
+    let set = minimum_of_one();
     let nodes = Nodes { image: &world.image, controllers: &[BrokerId(1)] };
     let mut records =
         alter_configs::incremental(&nodes, &ConfigResource::default_broker(), &[set], &TestRules).unwrap();
@@ -139,4 +156,11 @@ fn setting_the_stored_value_makes_it_explicit() {
     world.apply(&records);
     assert_eq!(world.update_mode(), MinIsrMode::Explicit);
     assert_eq!(world.state(), "1/0 isr 1 elr  last ");
+}
+
+#[test]
+fn a_broker_before_release_0_5_cannot_join() {
+    let mut world = World::upgraded(&[1, 2, 3]);
+    assert_eq!(world.register(&broker(4, 4, None)).unwrap_err().code, ErrorCode::UnsupportedVersion);
+    world.register(&of_release_0_5(4)).unwrap();
 }
