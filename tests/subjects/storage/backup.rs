@@ -452,6 +452,39 @@ fn groups_that_are_ahead_of_a_restored_log_miss_no_new_record() {
     assert_eq!(take(&cluster, "8"), 8);
 }
 
+#[test]
+#[ignore = "tier 2: slow"]
+fn an_unavailable_queue_does_not_make_a_restore_lower_other_groups_again() {
+    let settings = [
+        "offsets.topic.num.partitions=1",
+        "share.coordinator.state.topic.num.partitions=1",
+        // Otherwise the controller adds replicas, and the coordinator fails over.
+        "share.coordinator.state.topic.replication.factor=1",
+        "share.coordinator.state.topic.min.isr=1",
+    ];
+    let mut cluster = with_topic(Cluster::start_with_separate_roles(3, 1, &settings), &[3]);
+    cluster.create_topic(assigned_topic("__consumer_offsets", &[&[1]]));
+    cluster.create_topic(assigned_topic("__share_group_state", &[&[2]]));
+    cluster.ottla(&["config", "set", "group:queue", "share.auto.offset.reset=earliest"]).succeeds();
+    let take = ["consume", TOPIC, "--share-group", "queue", "-n", "1", "--timeout", "2m"];
+    cluster.ottla(&take).succeeds();
+    let backup = Backup::of(&cluster.data_dir(3));
+    cluster.stop(3);
+    backup.restore(&cluster.data_dir(3));
+    cluster.stop(2);
+    cluster.restart(3);
+
+    let is_reported = |cluster: &Cluster| {
+        cluster.ottla_via(3, &["doctor"]).run().stdout.contains("lower the groups' offsets")
+    };
+    until("the partition is open, and the attempts continue", || is_reported(&cluster));
+    produce(&mut cluster.client(), TOPIC, 5);
+    cluster.client().commit_offset("healthy", TOPIC, 0, 15);
+    cluster.restart(2);
+    until("the queue has been checked", || !is_reported(&cluster));
+    assert_eq!(committed(&cluster, "healthy"), 15);
+}
+
 const QUICK_RETENTION: [&str; 2] = ["log.initial.task.delay.ms=0", "log.retention.check.interval.ms=100"];
 
 /// Returns once retention has run, which a topic with a size limit shows.

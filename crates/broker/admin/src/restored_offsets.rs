@@ -27,7 +27,7 @@ use protocol::{FeatureLevel, JsonRequest as _};
 use tokio::time::Instant;
 
 use crate::Admin;
-use crate::handlers::lower_offsets::{self, Call, LogEnd, Outcomes};
+use crate::handlers::lower_offsets::{self, Call, LogEnd, Shard, Unfinished};
 
 const WORK: &str = "lower the groups' offsets to the ends of restored logs";
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
@@ -130,13 +130,13 @@ fn ends_of_led(node: &Node, waiting: Vec<PartitionKey>) -> Vec<LogEnd> {
     ends
 }
 
-/// Calls each shard until it has succeeded once. A later call could take back what the group has read of the new records.
+/// Checks each group until that has succeeded once. A later call could take back what the group has read of the new records.
 async fn lower_everywhere(admin: &Admin, peers: &PeerPool, mut ends: Vec<LogEnd>) {
     let node = &admin.node;
     let keys: Vec<_> = ends.iter().map(key_of).collect();
     let deadline = Instant::now() + CLOSED_MAX;
     let shard_count = node.image().topic(CONSUMER_OFFSETS).map_or(0, |topic| topic.partition_count());
-    let mut left: BTreeSet<i32> = (0..shard_count).collect();
+    let mut left: Vec<_> = (0..shard_count).map(|index| Shard { index, only: None }).collect();
     while !left.is_empty() {
         let image = node.image();
         ends.retain(|end| image.topic_by_id(key_of(end).0).is_some());
@@ -159,13 +159,13 @@ async fn call_leaders(
     admin: &Admin,
     peers: &PeerPool,
     ends: &[LogEnd],
-    left: &mut BTreeSet<i32>,
+    left: &mut Vec<Shard>,
 ) -> Option<String> {
     let image = admin.node.image();
     let topic = image.topic(CONSUMER_OFFSETS)?;
-    let mut by_leader = BTreeMap::<Option<BrokerId>, Vec<i32>>::new();
-    for shard in left.iter().copied() {
-        by_leader.entry(topic.partition(shard).and_then(|it| it.leader)).or_default().push(shard);
+    let mut by_leader = BTreeMap::<Option<BrokerId>, Vec<Shard>>::new();
+    for shard in left.drain(..) {
+        by_leader.entry(topic.partition(shard.index).and_then(|it| it.leader)).or_default().push(shard);
     }
     let mut failure = None;
     for (leader, shards) in by_leader {
@@ -174,12 +174,12 @@ async fn call_leaders(
             Some(leader) => call_broker(admin, peers, leader, &call).await.map_err(|error| error.to_string()),
             None => Err("it has no leader".to_owned()),
         };
-        let outcomes = outcomes.unwrap_or_else(|cause| vec![Some(cause); call.shards.len()]);
-        for (shard, outcome) in call.shards.iter().zip(outcomes) {
-            match outcome {
-                None => _ = left.remove(shard),
-                Some(cause) => failure = Some(format!("{CONSUMER_OFFSETS}-{shard}: {cause}")),
-            }
+        let unfinished = outcomes.unwrap_or_else(|cause| {
+            call.shards.into_iter().map(|rest| Unfinished { rest, cause: cause.clone() }).collect()
+        });
+        for Unfinished { rest, cause } in unfinished {
+            failure = Some(format!("{CONSUMER_OFFSETS}-{}: {cause}", rest.index));
+            left.push(rest);
         }
     }
     failure
@@ -190,14 +190,14 @@ async fn call_broker(
     peers: &PeerPool,
     id: BrokerId,
     call: &Call,
-) -> Result<Outcomes, ApiError> {
+) -> Result<Vec<Unfinished>, ApiError> {
     let image = admin.node.image();
     if id == admin.node.node_id {
         return lower_offsets::lower(admin, call).await;
     }
     // Release 0.5 cannot do it. Nor may it get the call after its upgrade, when its groups have read on.
     if image.broker(id).is_some_and(|broker| !broker.has_level(FeatureLevel::SAFE_DEFAULTS)) {
-        return Ok(vec![None; call.shards.len()]);
+        return Ok(Vec::new());
     }
     let request = LowerOffsetsRequest::new(operation::NODE, json_calls::encode(call)?);
     json_calls::to_broker(peers, &image, id, &request).await

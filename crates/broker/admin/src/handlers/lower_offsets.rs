@@ -21,9 +21,22 @@ use crate::Admin;
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Call {
-    /// The partitions of `__consumer_offsets` whose groups are to be checked.
-    pub(crate) shards: Vec<i32>,
+    pub(crate) shards: Vec<Shard>,
     pub(crate) ends: Vec<LogEnd>,
+}
+
+/// A partition of `__consumer_offsets` whose groups are to be checked.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Shard {
+    pub(crate) index: i32,
+    /// The share groups that remain, once the others are done. Those must not be checked again, because they have read on.
+    pub(crate) only: Option<Vec<String>>,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Unfinished {
+    pub(crate) rest: Shard,
+    pub(crate) cause: String,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -32,9 +45,6 @@ pub(crate) struct LogEnd {
     pub(crate) partition: i32,
     pub(crate) offset: i64,
 }
-
-/// For each shard of a [`Call`], the reason why it is not done.
-pub(crate) type Outcomes = Vec<Option<String>>;
 
 type EndsByName = Arc<BTreeMap<Arc<str>, BTreeMap<i32, Offset>>>;
 
@@ -61,7 +71,7 @@ pub(super) fn api(admin: &Arc<Admin>) -> Api {
 
 /// # Errors
 /// This broker does not know a topic yet, or the call names a shard that does not exist.
-pub(crate) async fn lower(admin: &Admin, call: &Call) -> Result<Outcomes, ApiError> {
+pub(crate) async fn lower(admin: &Admin, call: &Call) -> Result<Vec<Unfinished>, ApiError> {
     let image = admin.node.image();
     let shard_count = image.topic(node::topics::CONSUMER_OFFSETS).map_or(0, |topic| topic.partitions.len());
     if call.shards.len() > shard_count {
@@ -75,30 +85,46 @@ pub(crate) async fn lower(admin: &Admin, call: &Call) -> Result<Outcomes, ApiErr
         by_id.entry(topic.id).or_default().insert(end.partition, Offset(end.offset));
     }
     let by_name = Arc::new(by_name);
-    let outcomes = join_all(call.shards.iter().map(|shard| lower_in(admin, *shard, &by_name, &by_id))).await;
-    Ok(outcomes.into_iter().map(|outcome| outcome.err().map(|error| error.to_string())).collect())
+    let outcomes = join_all(call.shards.iter().map(|shard| lower_in(admin, shard, &by_name, &by_id))).await;
+    Ok(outcomes.into_iter().filter_map(Result::err).collect())
 }
 
 async fn lower_in(
     admin: &Admin,
-    shard: i32,
+    shard: &Shard,
     by_name: &EndsByName,
     by_id: &StartOffsets,
-) -> Result<(), ApiError> {
+) -> Result<(), Unfinished> {
     let reclaim = async |group_id| {
         let request = Reclaim { cause: ReclaimCause::Restore, group_id, topics: Arc::clone(by_name) };
-        let submitted = admin.groups.submit_to(shard, GroupRequest::Reclaim(request));
+        let submitted = admin.groups.submit_to(shard.index, GroupRequest::Reclaim(request));
         match submitted.outcome(admin.groups.commit_timeout_ms()).await? {
             GroupResponse::Reclaimed(share_groups) => Ok(share_groups),
             other => Err(ApiError::from(groups::replies::unexpected(&other))),
         }
     };
-    for group_id in reclaim(None).await? {
-        let passed = admin.share.passed_ends(&group_id, by_id).await?;
-        if !passed.is_empty() {
-            reclaim(Some(Arc::clone(&group_id))).await?;
-            admin.share.rewind_start_offsets(&group_id, &passed).await?;
+    let share_groups = match &shard.only {
+        Some(only) => only.iter().map(|id| Arc::from(&**id)).collect(),
+        None => reclaim(None)
+            .await
+            .map_err(|error| Unfinished { rest: shard.clone(), cause: error.to_string() })?,
+    };
+    let mut failed = Vec::new();
+    let mut cause = None;
+    for group_id in share_groups {
+        let rewound = async {
+            let passed = admin.share.passed_ends(&group_id, by_id).await?;
+            if !passed.is_empty() {
+                reclaim(Some(Arc::clone(&group_id))).await?;
+                admin.share.rewind_start_offsets(&group_id, &passed).await?;
+            }
+            Ok::<_, ApiError>(())
+        };
+        if let Err(error) = rewound.await {
+            failed.push(group_id.to_string());
+            cause = Some(error.to_string());
         }
     }
-    Ok(())
+    let rest = Shard { index: shard.index, only: Some(failed) };
+    cause.map_or(Ok(()), |cause| Err(Unfinished { rest, cause }))
 }
