@@ -148,6 +148,11 @@ impl Follower {
         if counts_durable { self.log_end_offset.min(self.durable_end) } else { self.log_end_offset }
     }
 
+    /// Returns whether the follower has had all records that the leader had at `time`, or later.
+    pub(crate) fn has_caught_up_since(&self, time: Monotonic) -> bool {
+        self.caught_up_at >= time
+    }
+
     fn is_caught_up(&self, leader: LeaderView, now: Monotonic) -> bool {
         self.counted(leader.counts_durable) >= leader.log_end_offset
             || now.0.saturating_sub(self.caught_up_at.0) <= leader.lag_time_max_ms

@@ -23,6 +23,15 @@ use crate::isr::Follower;
 /// The length of a pause. It covers the report to the controller, the election, and the arrival of its metadata.
 const PAUSE_MS: i64 = 5_000;
 
+/// The replicas from which the next leader may be elected.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Successors {
+    /// After a replica has joined, the ISR has a member to elect.
+    InSync,
+    /// The eligible leader replicas too.
+    AlsoEligible,
+}
+
 /// This broker's early acknowledgements, over all partitions.
 #[derive(Debug, Default)]
 pub struct EarlyAcks {
@@ -62,10 +71,10 @@ impl Partition {
     /// Pauses the writes that are acknowledged before their commit, and returns whether a handover may follow. Call this until it does.
     #[must_use]
     pub fn drain(&self) -> bool {
-        self.drain_locked(&mut self.lock())
+        self.drain_locked(&mut self.lock(), Successors::AlsoEligible)
     }
 
-    fn drain_locked(&self, state: &mut State) -> bool {
+    fn drain_locked(&self, state: &mut State, successors: Successors) -> bool {
         // A leader whose disk hangs or has failed can send nothing.
         if self.check_leading(state).is_err() {
             return true;
@@ -73,20 +82,21 @@ impl Partition {
         let until = (self.host.monotonic_clock)().plus_ms(PAUSE_MS);
         state.paused_until = Some(until);
         self.host.early_acks.paused_until.fetch_max(until.0, Ordering::Relaxed);
-        self.is_drained(state)
+        self.is_drained(state, successors)
     }
 
     /// Returns whether every replica that could be elected has all acknowledged records. This does not depend on the leader's own fsync.
-    pub(super) fn is_drained(&self, state: &State) -> bool {
+    pub(super) fn is_drained(&self, state: &State, successors: Successors) -> bool {
         let Some(leader) = state.open.as_ref().and_then(OpenPartition::leader) else { return true };
         let end = state.early_acknowledged_end.min(leader.log_end_offset());
         let may_succeed = |follower: &&Follower| {
             leader.isr().counts(follower)
-                || state.image.elr.contains(&follower.id)
+                || successors == Successors::AlsoEligible
+                    && state.image.elr.contains(&follower.id)
                     && self.host.brokers.is_eligible(follower.id, BrokerEpoch(-1))
         };
-        let mut successors = leader.isr().followers().iter().filter(may_succeed);
-        end <= leader.high_watermark() || successors.all(|follower| follower.log_end_offset >= end)
+        let mut candidates = leader.isr().followers().iter().filter(may_succeed);
+        end <= leader.high_watermark() || candidates.all(|follower| follower.log_end_offset >= end)
     }
 
     #[inline]
@@ -100,10 +110,24 @@ impl Partition {
         if !self.host.early_acks.has_any() || !has_caught_up || !self.join_ends_leadership(state, follower) {
             return false;
         }
+        if self.is_far_behind(state, follower, end) {
+            return true;
+        }
         let log_end_offset =
             state.open.as_ref().and_then(OpenPartition::leader).map(|it| it.log_end_offset());
         let has_acknowledged = Some(end) >= log_end_offset.min(Some(state.early_acknowledged_end));
-        !(self.drain_locked(state) && has_acknowledged)
+        !(self.drain_locked(state, Successors::InSync) && has_acknowledged)
+    }
+
+    /// Returns whether a pause would last for a follower's whole catch-up. Below the minimum ISR the high watermark stands still, so
+    /// reaching it says nothing.
+    fn is_far_behind(&self, state: &State, follower: BrokerId, end: Offset) -> bool {
+        let Some(leader) = state.open.as_ref().and_then(OpenPartition::leader) else { return false };
+        let since = (self.host.monotonic_clock)().plus_ms(-self.host.lag_time_max_ms);
+        let is_lagging = |it: &Follower| it.id == follower && !it.has_caught_up_since(since);
+        leader.is_under_min_isr()
+            && end < leader.log_end_offset()
+            && leader.isr().followers().iter().any(is_lagging)
     }
 
     /// Returns whether the controller would elect another leader along with this follower's admission to the ISR.
@@ -151,9 +175,14 @@ mod tests {
 
     /// Returns a leader whose disk completes no fsync, with one record that it has acknowledged.
     fn leader(image: PartitionImage) -> Arc<Partition> {
+        leader_with_minimum(image, 1)
+    }
+
+    fn leader_with_minimum(image: PartitionImage, minimum: usize) -> Arc<Partition> {
+        let min_insync_replicas = metadata::MinIsr::Fixed(minimum);
         let fs = SimFs::new();
         fs.set_flushes_manually(true);
-        let config = LogConfig { flush_messages: 1, ..LogConfig::default() };
+        let config = LogConfig { flush_messages: 1, min_insync_replicas, ..LogConfig::default() };
         let image = PartitionImage { replicas: ids(&[1, 2, 3]), leader: Some(BrokerId(1)), ..image };
         let host = host(log_manager(&fs), &config);
         let partition = Partition::new(
@@ -207,6 +236,22 @@ mod tests {
         let image = PartitionImage::clone(&partition.lock().image);
         partition.follow(&Arc::new(PartitionImage { leader_epoch: LeaderEpoch(1), ..image }));
         append(&partition, false).unwrap();
+    }
+
+    #[test]
+    fn below_the_minimum_a_join_pauses_nothing_during_its_catch_up_and_awaits_no_eligible_replica() {
+        let moving = PartitionImage {
+            isr: ids(&[1]),
+            elr: ids(&[2]),
+            adding: ids(&[3]),
+            removing: ids(&[1]),
+            ..Default::default()
+        };
+        let partition = leader_with_minimum(moving, 2);
+        fetch(&partition, 3, 0);
+        assert!(partition.isr_proposal().is_none() && partition.host.admits_all());
+        fetch(&partition, 3, 1);
+        assert!(partition.isr_proposal().is_some() && !partition.host.admits_all());
     }
 
     #[test]

@@ -3,6 +3,7 @@
 use model::{BrokerEpoch, BrokerId, LeaderEpoch, Millis, Offset, Uuid};
 use storage::log::Log;
 
+use super::drain::Successors;
 use super::open::{OpenPartition, Role};
 use super::read::{check_replica, offsets};
 use super::{Partition, PartitionError, PartitionRead, ReadRequest, State};
@@ -195,7 +196,7 @@ impl Partition {
             leader_epoch: state.leader_epoch(),
             partition_epoch: isr.partition_epoch(),
             isr: isr.proposed()?,
-            may_hand_over: isr.is_dropping_silent() && self.is_drained(&state),
+            may_hand_over: isr.is_dropping_silent() && self.is_drained(&state, Successors::AlsoEligible),
         })
     }
 
