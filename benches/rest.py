@@ -11,7 +11,8 @@ from dataclasses import dataclass
 import fastavro
 
 from tests.subjects.rest.cluster import call
-from tests.support.nodes import free_ports, run_and_exit, until
+from tests.support.nodes import run_and_exit, until
+from tests.support.ports import free_ports
 
 from .cpu import frames
 from .cpu.brokers import NAMES, Broker, started

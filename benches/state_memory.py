@@ -10,7 +10,8 @@ from collections.abc import Callable
 from pathlib import Path
 
 from tests.support import wire
-from tests.support.nodes import OTTLA, Cluster, free_ports, run_and_exit, until
+from tests.support.nodes import OTTLA, Cluster, run_and_exit, until
+from tests.support.ports import free_port
 from tests.support.wire import array, string
 
 API_VERSIONS, OFFSET_COMMIT = 18, 8
@@ -39,7 +40,7 @@ def measure(node: Cluster, what: str, count: int, add: Callable[[int], object], 
 
 
 def main() -> None:
-    node, tls_port = Cluster(), free_ports(1)[0]
+    node, tls_port = Cluster(), free_port()
     subprocess.run([OTTLA, "tls", "dev-certs", node.dir / "tls"], check=True, capture_output=True)
     node.config = {"listeners": f"{node.properties(0)['listeners']},SSL://localhost:{tls_port}", "ssl.keystore.location": node.dir / "tls/node.pem"}
     tls = ssl.create_default_context(cafile=node.dir / "tls/ca.pem")

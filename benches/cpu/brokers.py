@@ -21,7 +21,8 @@ from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import rsa
 
-from tests.support.nodes import Cluster, free_ports, kafka_home, until
+from tests.support.nodes import Cluster, kafka_home, until
+from tests.support.ports import free_port
 
 from . import frames
 
@@ -177,7 +178,7 @@ def started(name: str, nodes: int = 1, settings: Mapping[str, object] | None = N
     os.environ["KAFKA_HEAP_OPTS"] = "-Xms512m -Xmx1g"
     cluster = Cluster(nodes, config={**SETTINGS, **(settings or {})})
     cluster.kafka = kafka_home() if name == "kafka" else None
-    tls_port = free_ports(1)[0] if nodes == 1 else 0
+    tls_port = free_port() if nodes == 1 else 0
     if tls_port:
         write_keystore(cluster.dir / "node.pem")
         cluster.config |= {

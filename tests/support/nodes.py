@@ -7,7 +7,6 @@ import faulthandler
 import os
 import shutil
 import signal
-import socket
 import subprocess
 import sys
 import tempfile
@@ -27,6 +26,7 @@ from confluent_kafka import (
 )
 
 from . import wire
+from .ports import free_ports
 
 ROOT = Path(__file__).resolve().parents[2]
 OTTLA = os.environ.get("OTTLA_BIN", str(ROOT / "target/debug/ottla"))
@@ -62,14 +62,6 @@ def run_and_exit(test: Callable[[], bool | None]) -> NoReturn:
 def kafka_home() -> Path:
     """Returns the directory of Apache Kafka's jars and scripts, installing them if necessary."""
     return Path(subprocess.run([ROOT / "tests/comparison/kafka/setup.sh"], check=True, capture_output=True, text=True).stdout.strip())
-
-
-def free_ports(count: int) -> list[int]:
-    sockets = [socket.create_server(("127.0.0.1", 0)) for _ in range(count)]
-    ports = [each.getsockname()[1] for each in sockets]
-    for each in sockets:
-        each.close()
-    return ports
 
 
 class Cluster:

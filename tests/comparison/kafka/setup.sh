@@ -109,7 +109,8 @@ trace() { # NAME TOOL ARGS
 trace admin kafka-topics --bootstrap-server 127.0.0.1:9 --command-config "$lists/client.properties" --list
 trace producer kafka-console-producer --bootstrap-server 127.0.0.1:9 --command-config "$lists/client.properties" --topic x
 trace consumer kafka-console-consumer --bootstrap-server 127.0.0.1:9 --command-config "$lists/client.properties" --topic x --partition 0 --offset 0 --timeout-ms 300
-port=$(shuf -i 15000-30000 -n 1)
+# Below the ports that the tests allocate, because they may be running.
+port=$(shuf -i 15000-19999 -n 1)
 printf '%s\n' process.roles=broker,controller node.id=1 "controller.quorum.voters=1@127.0.0.1:$port" \
   "listeners=CONTROLLER://127.0.0.1:$port,PLAINTEXT://127.0.0.1:0" controller.listener.names=CONTROLLER "log.dirs=$lists/log.dir" > "$lists/server.properties"
 trace format kafka-storage format -t b3R0bGEtb3JhY2xlLTE5MQ -c "$lists/server.properties"

@@ -12,7 +12,7 @@ from collections.abc import Callable
 from pathlib import Path
 
 from tests.distribution.docs.pages import Block
-from tests.distribution.docs.ports import free_ports
+from tests.support.ports import free_port
 
 TIMEOUT_S = 120
 READY = "Kafka Server started"
@@ -103,7 +103,6 @@ class Session:
     def __init__(self, binary: Path, directory: Path) -> None:
         self.directory = directory
         self.ports: dict[str, int] = {}
-        self.free_ports = free_ports()
         self.terminals: list[Terminal] = []
         self.blocks_run: set[str] = set()
         self.scripts = 0
@@ -131,7 +130,7 @@ class Session:
     def address(self, documented: str) -> str:
         """Returns the loopback address that stands for one in the manual."""
         if documented not in self.ports:
-            self.ports[documented] = next(self.free_ports)
+            self.ports[documented] = free_port()
         return f"localhost:{self.ports[documented]}"
 
     def localize(self, text: str, host: str = "localhost") -> str:

@@ -18,7 +18,8 @@ from typing import Any
 
 from confluent_kafka import OFFSET_BEGINNING, Consumer, Producer, TopicPartition
 
-from tests.support.nodes import OTTLA, Cluster, free_ports, run_and_exit, until
+from tests.support.nodes import OTTLA, Cluster, run_and_exit, until
+from tests.support.ports import free_ports
 
 CONTAINER_MIB = 256
 PATIENCE_S = 400

@@ -13,7 +13,8 @@ from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 
 from tests.support import wire
-from tests.support.nodes import Cluster, free_ports, run_and_exit, until
+from tests.support.nodes import Cluster, run_and_exit, until
+from tests.support.ports import free_port
 from tests.support.wire import array, string
 
 FETCH, OFFSET_COMMIT, FIND_COORDINATOR, JOIN_GROUP, SYNC_GROUP, DELETE_RECORDS = 1, 8, 10, 11, 14, 21
@@ -21,7 +22,7 @@ CONTROLLER, LEADER, FOLLOWER = 0, 1, 2
 PARTITIONS, MEMBERS, LONG_MS = 200, 100, 600_000
 # The subscriptions of all members exceed the share of request frames.
 SUBSCRIPTION = struct.pack(">i", 50_000) + bytes(50_000)
-METRICS_PORT = free_ports(1)[0]
+METRICS_PORT = free_port()
 SETTINGS = {
     "ottla.memory.budget.bytes": 16 << 20,
     "ottla.quick.fencing.enable": "false",

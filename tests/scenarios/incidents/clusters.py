@@ -5,7 +5,8 @@ import time
 from pathlib import Path
 
 from tests.scenarios.faults.disk import Disk
-from tests.support.nodes import Cluster, free_ports
+from tests.support.nodes import Cluster
+from tests.support.ports import free_ports
 
 CONNECTIONS_MAX = 200
 
@@ -15,7 +16,7 @@ class SecuredCluster(Cluster):
 
     def __init__(self) -> None:
         super().__init__(3)
-        self.ports = [port for port in free_ports(12) if port not in self._ports]
+        self.ports = free_ports(12)
         self.openssl("req -x509 -newkey rsa:2048 -nodes -subj /CN=ca -keyout ca.key -out ca.pem -days 999 -addext keyUsage=critical,keyCertSign")
         (self.dir / "ca.conf").write_text("[ca]\ndefault_ca=it\n[it]\ndatabase=issued\nserial=serial\npolicy=any\nunique_subject=no\ncopy_extensions=copy\n[any]\ncommonName=supplied\n")
         (self.dir / "issued").touch()

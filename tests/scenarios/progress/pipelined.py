@@ -6,7 +6,8 @@ from collections.abc import Iterator
 
 from confluent_kafka import Consumer, Producer, TopicPartition
 
-from tests.support.nodes import Cluster, free_ports, run_and_exit, until
+from tests.support.nodes import Cluster, run_and_exit, until
+from tests.support.ports import free_ports
 
 from .link import Exchange, Link
 

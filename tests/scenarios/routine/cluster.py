@@ -6,9 +6,9 @@ import subprocess
 from collections import defaultdict
 from pathlib import Path
 
-from tests.distribution.docs.ports import free_ports
 from tests.support import wire
 from tests.support.nodes import OTTLA, Cluster, until
+from tests.support.ports import free_port
 
 # The limit of every wait for the cluster. Only a failure reaches it.
 TIMEOUT_S = 300
@@ -34,7 +34,7 @@ class RackCluster(Cluster):
         super().__init__(3, config=SETTINGS)
         self.overrides: defaultdict[int, dict[str, str]] = defaultdict(dict)
         # These ports are not ephemeral, so no client's connection can take one while its node is down.
-        self._port_of: defaultdict[tuple[int, int], int] = defaultdict(free_ports().__next__)
+        self._port_of: defaultdict[tuple[int, int], int] = defaultdict(free_port)
         self.environment = {key: value for key, value in os.environ.items() if not key.startswith(("OTTLA_", "KAFKA_"))} | {
             "PATH": f"{self.dir}/bin:{os.environ['PATH']}",
             "XDG_CONFIG_HOME": str(self.dir / "config"),

@@ -13,7 +13,8 @@ from contextlib import closing
 from functools import partial
 
 from tests.support import wire
-from tests.support.nodes import Cluster, free_ports, until
+from tests.support.nodes import Cluster, until
+from tests.support.ports import free_ports
 
 from .usage import MIB, Meter
 

@@ -7,7 +7,8 @@ from typing import Any
 
 from tests.scenarios.progress.link import Link
 from tests.support import wire
-from tests.support.nodes import Cluster, free_ports
+from tests.support.nodes import Cluster
+from tests.support.ports import free_ports
 
 # The limit of every wait. Only a failure reaches it.
 TIMEOUT_S = 180

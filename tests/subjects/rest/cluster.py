@@ -10,8 +10,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from tests.distribution.docs.ports import free_ports
 from tests.support.nodes import Cluster, until
+from tests.support.ports import free_port
 
 # The limit of every wait. Only a failure reaches it.
 TIMEOUT_S = 240
@@ -74,9 +74,8 @@ class HttpCluster(Cluster):
     def __init__(self, brokers: int = 1, config: Mapping[str, object] | None = None) -> None:
         super().__init__(brokers, config=config)
         # These ports are not ephemeral, so no client's connection can take one while its node is down.
-        self.spare_ports = free_ports()
-        self._ports = [next(self.spare_ports) for _ in self._ports]
-        self.http_ports = [next(self.spare_ports) for _ in self.nodes]
+        self._ports = [free_port() for _ in self._ports]
+        self.http_ports = [free_port() for _ in self.nodes]
 
     def properties(self, node: int) -> dict[str, object]:
         return super().properties(node) | {"ottla.rest.listener": f"127.0.0.1:{self.http_ports[node]}"}
@@ -89,7 +88,7 @@ class HttpCluster(Cluster):
     @contextlib.contextmanager
     def proxy(self) -> Iterator[int]:
         """Runs nginx, and yields its port. It sends each request to the next node, dead or alive, and never repeats one."""
-        port = next(self.spare_ports)
+        port = free_port()
         servers = " ".join(f"server 127.0.0.1:{each} max_fails=0;" for each in self.http_ports)
         (self.dir / "nginx.conf").write_text(NGINX_CONFIG.format(servers=servers, port=port))
         with running("nginx", "-p", self.dir, "-c", "nginx.conf", "-e", "stderr", log=self.dir / "nginx.log"):

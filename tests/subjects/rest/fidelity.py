@@ -29,6 +29,7 @@ from google.protobuf import (
 )
 
 from tests.support.nodes import kafka_home, read_all, run_and_exit
+from tests.support.ports import free_port
 
 from .cluster import TIMEOUT_S, HttpCluster, call
 
@@ -123,7 +124,7 @@ ID = 2**53 + 1
 class Broker(HttpCluster):
     def __init__(self) -> None:
         super().__init__()
-        self.registry_port = next(self.spare_ports)
+        self.registry_port = free_port()
         self.config["ottla.registry.listener"] = f"127.0.0.1:{self.registry_port}"
 
     def post(

@@ -35,6 +35,7 @@ from kafka import KafkaConsumer, TopicPartition
 from kafka.errors import TopicAuthorizationFailedError
 
 from tests.support.nodes import run_and_exit, until
+from tests.support.ports import free_port
 
 from .cluster import TIMEOUT_S, V2_JSON, HttpCluster, Response, call
 
@@ -51,7 +52,7 @@ class SecuredCluster(HttpCluster):
 
     def __init__(self) -> None:
         super().__init__()
-        self.users_address = f"127.0.0.1:{next(self.spare_ports)}"
+        self.users_address = f"127.0.0.1:{free_port()}"
 
     def properties(self, node: int) -> dict[str, object]:
         properties = super().properties(node)

@@ -11,6 +11,7 @@ import socket
 import time
 
 from tests.support.nodes import read_all, run_and_exit, until
+from tests.support.ports import free_port
 
 from .cluster import TIMEOUT_S, V2_JSON, HttpCluster, is_listening, running
 from .failover import SETTINGS
@@ -31,7 +32,7 @@ log {{
 def main() -> None:
     with HttpCluster(3, SETTINGS) as cluster, cluster.proxy() as port:
         cluster.create_topic("logs", [[0, 1, 2], [1, 2, 0], [2, 0, 1]])
-        input_port = next(cluster.spare_ports)
+        input_port = free_port()
         (cluster.dir / "syslog-ng.conf").write_text(CONFIG.format(input_port=input_port, port=port, media_type=V2_JSON))
         files = [f"--{option}={cluster.dir}/syslog-ng.{end}" for option, end in {"cfgfile": "conf", "persist-file": "persist", "pidfile": "pid", "control": "ctl"}.items()]
         with running("syslog-ng", "--foreground", "--stderr", "--no-caps", *files, log=cluster.dir / "syslog-ng.log"):

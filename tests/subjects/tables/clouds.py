@@ -16,7 +16,8 @@ from typing import Any
 from confluent_kafka import Producer
 from pyarrow import fs, parquet
 
-from tests.support.nodes import free_ports, read_all, until
+from tests.support.nodes import read_all, until
+from tests.support.ports import free_ports
 
 from .lake import Lake, await_http
 from .servers import CACHE, running, s3_store

@@ -17,7 +17,8 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
 
-from tests.support.nodes import free_ports, kafka_home, until
+from tests.support.nodes import kafka_home, until
+from tests.support.ports import free_port
 
 from .lake import Lake
 from .postgres_types import PRELUDE, TYPES, Type
@@ -53,7 +54,7 @@ def connect(lake: Lake, database_port: int) -> Iterator[None]:
     for jar in Path(jars("connector")).parent.iterdir():
         if jar.name.startswith(("debezium", "postgresql", "protobuf", "sketches", "jackson")):
             shutil.copy(jar, plugin)
-    worker = {"bootstrap.servers": lake.bootstrap, "listeners": f"http://127.0.0.1:{free_ports(1)[0]}", "rest.advertised.host.name": "127.0.0.1"}
+    worker = {"bootstrap.servers": lake.bootstrap, "listeners": f"http://127.0.0.1:{free_port()}", "rest.advertised.host.name": "127.0.0.1"}
     worker |= {"plugin.path": str(plugin.parent), "plugin.discovery": "service_load", "offset.storage.file.filename": str(lake.dir / "offsets")}
     worker |= {f"{part}.converter": "org.apache.kafka.connect.json.JsonConverter" for part in ("key", "value")}
     connector = {"name": "shop", "connector.class": "io.debezium.connector.postgresql.PostgresConnector", "plugin.name": "pgoutput", "topic.prefix": "shop"}
@@ -144,7 +145,7 @@ def await_stop(lake: Lake, table: str, reason: str) -> None:
 
 def main() -> None:
     rng = random.Random(int(sys.argv[1]) if sys.argv[1:] else 1)
-    (port,) = free_ports(1)
+    port = free_port()
     with postgres(port) as sql, Lake() as lake:
         sql(PRELUDE)
         for table, (partitions, identity) in TABLES.items():

@@ -15,7 +15,8 @@ import duckdb
 import pyarrow
 from confluent_kafka.schema_registry import SchemaRegistryClient
 
-from tests.support.nodes import OTTLA, Cluster, free_ports, until
+from tests.support.nodes import OTTLA, Cluster, until
+from tests.support.ports import free_ports
 
 Row = dict[str, Any]
 

@@ -16,7 +16,8 @@ from typing import Any
 from confluent_kafka import Producer
 from confluent_kafka.schema_registry import SchemaRegistryClient
 
-from tests.support.nodes import OTTLA, free_ports, read_all, until
+from tests.support.nodes import OTTLA, read_all, until
+from tests.support.ports import free_port
 
 from .lake import Lake, assert_same, place
 from .servers import HERE, jars, rest_catalog
@@ -45,7 +46,7 @@ class SecuredLake(Lake):
 
     def __init__(self) -> None:
         super().__init__()
-        self.sasl = f"127.0.0.1:{free_ports(1)[0]}"
+        self.sasl = f"127.0.0.1:{free_port()}"
 
     def properties(self, node: int) -> dict[str, object]:
         properties, users = super().properties(node), 'org.apache.kafka.common.security.plain.PlainLoginModule required user_alice="secret";'

@@ -14,7 +14,7 @@ from pathlib import Path
 
 from pyarrow.fs import S3FileSystem
 
-from tests.support.nodes import free_ports
+from tests.support.ports import free_port, free_ports
 
 from .lake import await_http
 
@@ -67,7 +67,7 @@ def jars(name: str) -> str:
 @contextlib.contextmanager
 def rest_catalog(store: str | Path) -> Iterator[int]:
     """Yields the port of a catalog for the endpoint of an S3 store, or for a directory."""
-    (port,) = free_ports(1)
+    port = free_port()
     with tempfile.TemporaryDirectory() as dir:
         settings = {"CATALOG_REST_PORT": str(port), "CATALOG_URI": f"jdbc:sqlite:{dir}/catalog.db", "CATALOG_CLIENTS": "1", "CATALOG_WAREHOUSE": f"file://{store}"}
         if isinstance(store, str):

@@ -7,7 +7,8 @@ import urllib.request
 from concurrent.futures import ThreadPoolExecutor
 from urllib.parse import parse_qsl, urlsplit
 
-from tests.support.nodes import ROOT, free_ports, until
+from tests.support.nodes import ROOT, until
+from tests.support.ports import free_port
 
 from .hosted_mocks import Auth0, Cognito, Entra, Google, Hosted, Okta
 from .shared import SharedCluster, Shell, request
@@ -114,7 +115,7 @@ def check(cluster: SharedCluster, provider: Hosted) -> None:
     if settings.cli_has_secret:
         provider.client_secrets["cli"] = SECRET
     if "device_authorization" not in provider.endpoints:
-        provider.redirect_uri = f"http://localhost:{free_ports(1)[0]}/callback"
+        provider.redirect_uri = f"http://localhost:{free_port()}/callback"
     the_console_signs_in(cluster, provider)
     the_command_line_signs_in_and_out(cluster, provider)
     peculiarities_are_handled(cluster, provider)

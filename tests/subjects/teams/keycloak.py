@@ -22,7 +22,8 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import urlencode
 
-from tests.support.nodes import ROOT, free_ports, kafka_home, until
+from tests.support.nodes import ROOT, kafka_home, until
+from tests.support.ports import free_ports
 
 from .chromium import Chromium
 from .shared import SharedCluster, Shell

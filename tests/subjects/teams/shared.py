@@ -7,7 +7,8 @@ import subprocess
 from collections.abc import Mapping
 from dataclasses import dataclass
 
-from tests.support.nodes import OTTLA, Cluster, free_ports, until
+from tests.support.nodes import OTTLA, Cluster, until
+from tests.support.ports import free_ports
 
 OAUTH = ["-X", "security.protocol=SASL_PLAINTEXT", "-X", "sasl.mechanism=OAUTHBEARER"]
 

@@ -29,7 +29,7 @@ from tests.scenarios.neighbours.harness import (
     wait_until,
     write_properties,
 )
-from tests.support.nodes import free_ports
+from tests.support.ports import free_port
 
 KAFKA_HOME, PLUGIN_PATH, POSTGRES_BIN = map(Path, sys.argv[1:4])
 TOPIC = "db.public.t"
@@ -45,7 +45,7 @@ def sql(port: int, statements: str) -> None:
 @contextlib.contextmanager
 def start_postgres(cluster: NeighbourCluster) -> Iterator[int]:
     """Runs PostgreSQL and yields its port."""
-    [port] = free_ports(1)
+    port = free_port()
     with tempfile.TemporaryDirectory(prefix="ottla-postgres-") as directory:
         options: dict[str, Any] = {"cwd": directory}
         # PostgreSQL refuses to run as root.
@@ -73,7 +73,7 @@ class Worker:
 
     def __init__(self, cluster: NeighbourCluster) -> None:
         self.cluster = cluster
-        self.url = f"http://127.0.0.1:{free_ports(1)[0]}"
+        self.url = f"http://127.0.0.1:{free_port()}"
         self.properties = cluster.dir / "worker.properties"
         settings = {
             "bootstrap.servers": cluster.bootstrap,

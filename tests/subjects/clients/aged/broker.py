@@ -10,7 +10,8 @@ from contextlib import closing
 from typing import Self
 
 from tests.support import wire
-from tests.support.nodes import IS_KAFKA, Cluster, free_ports, until
+from tests.support.nodes import IS_KAFKA, Cluster, until
+from tests.support.ports import free_ports
 
 LIST_OFFSETS, OFFSET_FETCH, FIND_COORDINATOR, DELETE_RECORDS, INCREMENTAL_ALTER_CONFIGS = 2, 9, 10, 21, 44
 TOPIC, GROUP = 2, 32
