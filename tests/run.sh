@@ -3,14 +3,14 @@
 #
 #   tests/run.sh [--install] [--skip STEP]... [STEP...]
 #
-# Steps: format clippy tier1 benches lints fuzz deny docs manual chart tier2 routine incidents. All of them run unless some are named.
+# Steps: format clippy tier1 benches lints deny docs manual chart tier2 routine incidents. All of them run unless some are named.
 # The wide steps run only if they are named: kafka packages containers matrix legacy upgrade verbs production http codec.
 # --install installs missing system packages. Without it they are listed, and whatever needs them is reported as skipped.
 # OTTLA_BIN is the absolute path of a binary to test instead of the debug build.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
-default_steps=(format clippy tier1 benches lints fuzz deny docs manual chart tier2 routine incidents)
+default_steps=(format clippy tier1 benches lints deny docs manual chart tier2 routine incidents)
 wide_steps=(kafka packages containers matrix legacy upgrade verbs production http codec)
 all_steps=("${default_steps[@]}" "${wide_steps[@]}")
 usage() { echo "usage: tests/run.sh [--install] [--skip STEP]... [STEP...]; steps: ${all_steps[*]}" >&2; exit 2; }
@@ -64,7 +64,6 @@ step_tier1() { cargo test --locked --no-fail-fast; }
 # With `-p benches`, Cargo would select other features and compile the dependencies again.
 step_benches() { "$tools/cargo-nextest" nextest run --locked --workspace -E 'package(benches)'; }
 step_lints() { needs go java node python rdkafka shellcheck; tests/checks/lint.sh; }
-step_fuzz() { tests/checks/fuzz/run.sh check; }
 step_deny() { cargo fetch --locked; "$tools/cargo-deny" --frozen --log-level error check licenses bans sources; }
 step_docs() { RUSTDOC=$PWD/tests/checks/rustdoc.sh cargo test --locked --workspace --doc --no-fail-fast --quiet; }
 step_manual() {
@@ -178,7 +177,7 @@ if is_chosen tier2 matrix || { [ -z "${OTTLA_BIN:-}" ] && is_chosen manual kafka
 fi
 # The static checks compute while the system tests mostly wait, so they run side by side, at a lower priority. They must end before
 # `tier2` starts, which needs Cargo's lock on the build directory.
-(renice -n 15 -p $BASHPID > /dev/null; run docs; run lints; run fuzz; run chart; run deny) > "$logs/static" 2>&1 &
+(renice -n 15 -p $BASHPID > /dev/null; run docs; run lints; run chart; run deny) > "$logs/static" 2>&1 &
 static=$!
 run manual
 run kafka

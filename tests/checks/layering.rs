@@ -18,6 +18,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
     ("supervisor", &["backoff"]),
     ("timebase", &["model"]),
     ("virtual-os", &["model"]),
+    ("fuzz", &["client", "config", "model", "protocol", "query", "rest", "security", "storage", "values"]),
     ("protocol-derive", &[]),
     ("protocol", &["model", "protocol-derive"]),
     ("log-config", &["model"]),

@@ -4,7 +4,6 @@
 #   run.sh [TARGET|all] [SECONDS] [LIBFUZZER OPTION...]   fuzz each target for SECONDS (default: 600)
 #   run.sh TARGET FILE                                    replay one input
 #   run.sh build                                          only build the targets
-#   run.sh check                                          lint and type-check them, without cargo-fuzz or libFuzzer
 set -euo pipefail
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 root=$(cd "$here/../../.." && pwd)
@@ -17,10 +16,6 @@ selected=${1:-all}
 seconds=${2:-600}
 
 [ "$here/Cargo.lock" -nt "$root/Cargo.lock" ] || cp "$root/Cargo.lock" "$here/Cargo.lock"
-if [ "$selected" = check ]; then
-  cargo fmt --manifest-path "$here/Cargo.toml" --check
-  exec cargo clippy --quiet --manifest-path "$here/Cargo.toml" --target-dir "$build_dir" --lib --no-default-features -- -D warnings
-fi
 
 mapfile -t targets < <(basename -s .rs "$here"/fuzz_targets/*.rs)
 if [ -e "$here/fuzz_targets/$selected.rs" ]; then

@@ -14,7 +14,7 @@ struct Checks(Vec<fn(&Bytes)>);
 impl Visitor for Checks {
     fn visit<M: Message>(&mut self) {
         self.0.push(|body| {
-            (M::LEGACY_VERSION_MIN..=M::VERSION_MAX).for_each(|version| round_trip::<M>(body, version))
+            (M::LEGACY_VERSION_MIN..=M::VERSION_MAX).for_each(|version| round_trip::<M>(body, version));
         });
     }
 }
