@@ -63,7 +63,8 @@ class Scripts(unittest.TestCase):
                 self.assertEqual(self.shell('cat "$(docker/release-binary.sh)"; git add .'), "built\n" * builds, name)
 
     def test_the_steps_pass_the_optimised_binary_on_and_build_no_other(self) -> None:
-        probes = ["tests/scenarios/neighbours/run.sh", "tests/distribution/packaging/docker.sh", "tests/distribution/packaging/packages.sh", "tests/distribution/packaging/publish.sh", "target/venv/bin/python"]
+        packaging = [f"tests/distribution/packaging/{name}.sh" for name in ["docker", "packages", "publish"]]
+        probes = [*packaging, "tests/scenarios/neighbours/run.sh", "tests/subjects/rest/run.sh", "target/venv/bin/python"]
         helpers = ["tests/install.sh", "tests/subjects/clients/old/install.sh", "tests/scenarios/upgrade/previous.sh"]
         scripts = {
             **dict.fromkeys(probes, "echo $OTTLA_BIN > target/tested"),
