@@ -11,7 +11,7 @@ mod tests;
 use super::error::Problem;
 use super::origin::Origin;
 use super::{BROKER, Config, environment, keys, nearest};
-use intent::{Intent, LISTENER_PREFIX, MECHANISMS, Scope, listener_names};
+use intent::{Intent, LISTENER_PREFIX, MECHANISMS, NODE_KEYS, Scope, listener_names};
 
 /// Prefixes of add-ons with their own client settings. They do not protect the broker's listeners.
 const ADD_ON_PREFIXES: [&str; 5] =
@@ -86,7 +86,8 @@ pub(super) fn check(config: &mut Config, is_container: bool) -> Vec<Problem> {
 fn key_for_known_listener(config: &Config, name: &str) -> Option<&'static str> {
     let (listener, suffix) = name.strip_prefix(LISTENER_PREFIX)?.split_once('.')?;
     let of_mechanism = suffix.split_once('.').filter(|(mechanism, _)| MECHANISMS.contains(mechanism));
-    let key = keys::broker_key(of_mechanism.map_or(suffix, |(_, key)| key))?;
+    let key = keys::broker_key(of_mechanism.map_or(suffix, |(_, key)| key));
+    let key = key.filter(|key| !NODE_KEYS.contains(&key.name))?;
     listener_names(config).iter().any(|known| known == listener).then_some(key.name)
 }
 
@@ -108,7 +109,8 @@ fn describe(name: &str, origin: &Origin, intent: &Intent) -> (String, String) {
         Scope::Listener(listener) => Some(format!("{LISTENER_PREFIX}{listener}.{key}")),
         Scope::UnknownListener => None,
     });
-    let remedy = match intent.corrected.clone().or(paraphrased) {
+    let of_node = intent.key.filter(|key| NODE_KEYS.contains(key)).map(str::to_owned);
+    let remedy = match of_node.or_else(|| intent.corrected.clone()).or(paraphrased) {
         Some(key) => format!("write {}, or remove it", environment::spelling(&key, origin)),
         None => "correct its name, or remove it if you do not depend on it".to_owned(),
     };

@@ -7,7 +7,7 @@ use super::origin::Origin;
 use super::{Config, environment, keys, nearest};
 
 /// Last words that someone may write in place of a key's own unit, in the singular.
-const UNITS: &[&str] = &[
+const TIME_UNITS: &[&str] = &[
     "ms",
     "milli",
     "millisecond",
@@ -22,12 +22,8 @@ const UNITS: &[&str] = &[
     "month",
     "year",
     "time",
-    "byte",
-    "size",
-    "kb",
-    "mb",
-    "gb",
 ];
+const SIZE_UNITS: &[&str] = &["byte", "size", "kb", "mb", "gb"];
 /// Characters of a key for each edit that still counts as a typo, and the most edits.
 const CHARACTERS_PER_EDIT: usize = 7;
 const EDITS_MAX: usize = 2;
@@ -42,12 +38,15 @@ pub(super) fn check(config: &Config, is_container: bool) -> Vec<Problem> {
         // Outside a container, a variable with the name of a topic's key may belong to an application.
         let is_ours = is_container || !matches!(origin, Origin::Environment(_));
         let of_topic = || keys::topic_key(name)?.broker_key.filter(|key| is_ours && is_guarded(key));
-        let intended = misspelt(name).or_else(|| with_other_unit(name)).or_else(of_topic)?;
+        let converted = with_other_unit(name);
+        let intended = converted.or_else(|| misspelt(name)).or_else(of_topic)?;
+        // `log.retention.days=30` must not become 30 milliseconds.
+        let conversion = if converted.is_some() { ", with the value converted to its unit" } else { "" };
         let is_redundant = config.static_value(intended).is_some_and(|set| set.to_string() == value);
         (!is_redundant).then(|| {
             Problem::with_remedy(
                 format!("{origin}: {name} is not a broker key, and would have no effect"),
-                format!("write {}, or remove it", environment::spelling(intended, origin)),
+                format!("write {}{conversion}, or remove it", environment::spelling(intended, origin)),
             )
         })
     });
@@ -63,18 +62,22 @@ fn misspelt(name: &str) -> Option<&'static str> {
     (is_guarded(closest) && edits(closest) <= edits_max).then_some(closest)
 }
 
-/// Finds the key for a name such as `log.retention.days` or `log.retention`.
+/// Finds the key for a name such as `log.retention.days` or `log.retention`, unless a key has the name's unit.
 fn with_other_unit(name: &str) -> Option<&'static str> {
     let name = name.to_lowercase();
-    GUARDED
-        .iter()
-        .copied()
-        .find(|key| without_unit(key).is_some_and(|stem| stem == without_unit(&name).unwrap_or(&name)))
+    let (stem, unit) = split_unit(&name).unwrap_or((&name, ""));
+    let is_size = |unit: &str| SIZE_UNITS.contains(&unit);
+    let keys =
+        GUARDED.iter().filter_map(|key| Some((*key, split_unit(key).filter(|(own, _)| *own == stem)?.1)));
+    let mut alike = keys.filter(|(_, own)| is_size(own) == is_size(unit));
+    if alike.clone().any(|(_, own)| own == unit) { None } else { alike.next().map(|(key, _)| key) }
 }
 
-fn without_unit(name: &str) -> Option<&str> {
+/// Returns a name without its last word, and the unit that this word names.
+fn split_unit(name: &str) -> Option<(&str, &'static str)> {
     let (stem, last) = name.rsplit_once('.')?;
-    UNITS.iter().any(|unit| last == *unit || last.strip_suffix('s') == Some(unit)).then_some(stem)
+    let mut units = TIME_UNITS.iter().chain(SIZE_UNITS);
+    Some((stem, units.find(|unit| last == **unit || last.strip_suffix('s') == Some(unit))?))
 }
 
 #[cfg(test)]
@@ -99,11 +102,8 @@ mod tests {
             ("log.retentoin.hours", "log.retention.hours"),
             ("log_retention_ms", "log.retention.ms"),
             ("logs.retention.byte", "log.retention.bytes"),
-            ("log.retention.days", "log.retention.ms"),
-            ("log.retention", "log.retention.ms"),
             ("retention.ms", "log.retention.ms"),
             ("cleanup.policy", "log.cleanup.policy"),
-            ("offsets.retention.ms", "offsets.retention.minutes"),
             ("offset.topic.replication.factor", "offsets.topic.replication.factor"),
             ("default.replication-factor", "default.replication.factor"),
             ("min.in.sync.replica", "min.insync.replicas"),
@@ -112,8 +112,25 @@ mod tests {
             ("log.dris", "log.dirs"),
         ] {
             let error = load_file(&format!("log.retention.hours=168\n{written}=2")).expect_err(written);
-            let has_fix = error.contains(&format!("write {intended},"));
+            let has_fix = error.contains(&format!("write {intended}, or"));
             assert!(has_fix && error.contains("server.properties:2"), "{written}: {error}");
+        }
+    }
+
+    #[test]
+    fn another_unit_leads_to_a_key_of_its_kind_and_to_a_conversion() {
+        for (written, intended) in [
+            ("log.retention.days", "log.retention.ms"),
+            ("log.retention", "log.retention.ms"),
+            ("offsets.retention.ms", "offsets.retention.minutes"),
+            ("log.retention.mb", "log.retention.bytes"),
+            ("log.retention.size", "log.retention.bytes"),
+        ] {
+            let error = load_file(&format!("{written}=2")).expect_err(written);
+            assert!(
+                error.contains(&format!("write {intended}, with the value converted")),
+                "{written}: {error}"
+            );
         }
     }
 

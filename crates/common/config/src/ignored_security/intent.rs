@@ -8,6 +8,13 @@ use crate::{Config, keys};
 
 pub(super) const LISTENER_PREFIX: &str = "listener.name.";
 pub(super) const MECHANISMS: [&str; 5] = ["plain", "scram-sha-256", "scram-sha-512", "oauthbearer", "gssapi"];
+/// Keys that apply to the whole node, and have no effect with a listener's prefix.
+pub(super) const NODE_KEYS: [&str; 4] = [
+    keys::AUTHORIZER_CLASS_NAME.name(),
+    keys::SECURITY_INTER_BROKER_PROTOCOL.name(),
+    ALLOW_EVERYONE,
+    SUPER_USERS,
+];
 /// Largest edit distance at which an unknown key counts as a misspelling of a security key.
 const TYPO_DISTANCE_MAX: usize = 2;
 

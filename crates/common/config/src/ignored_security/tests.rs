@@ -49,6 +49,8 @@ fn ignored_restrictions_are_refused_with_the_fix() {
     for (variable, expected) in [
         ("KAFKA_SSL_CLIENT_AUHT=required", "write KAFKA_SSL_CLIENT_AUTH"),
         ("KAFKA_CFG_AUTHORISER_CLASS_NAME=sesame", "write KAFKA_AUTHORIZER_CLASS_NAME"),
+        ("KAFKA_LISTENER_NAME_SASL__HOST_AUTHORIZER_CLASS=sesame", "write KAFKA_AUTHORIZER_CLASS_NAME"),
+        ("KAFKA_LISTENER_NAME_SASL__HOST_AUTHORIZER_CLASS_NAME=sesame", "write KAFKA_AUTHORIZER_CLASS_NAME"),
         (&everyone, "write KAFKA_ALLOW_EVERYONE_IF_NO_ACL_FOUND"),
         ("KAFKA_SSL_ENABLED_PROTOCOL=TLSv1.3", "write KAFKA_SSL_ENABLED_PROTOCOLS"),
         ("KAFKA_SSL_CIPHER_SUITE=TLS_AES_256_GCM_SHA384", "write KAFKA_SSL_CIPHER_SUITES"),
