@@ -110,8 +110,8 @@ impl HttpAddress {
 /// Binds the address configured by `key`. If a default address is unavailable, this only logs a warning, so
 /// that a second broker can start on the same machine. `served` names the feature in that warning.
 ///
-/// Returns `None` if the listener is disabled, or another node has its default address. Taking over while that node restarts would
-/// send its clients to the wrong node, or to another cluster's schemas.
+/// Returns `None` if the listener is disabled, or another node or registry may have its default address. Taking over while that one
+/// restarts would send its clients to the wrong node, or to another cluster's schemas.
 ///
 /// # Errors
 /// An explicitly configured address cannot be bound.
@@ -138,7 +138,8 @@ pub async fn listen(
                  for a free port, or --override {key}=none to turn it off"
             );
             let is_of_another_node = holder.starts_with(" (in use by ottla (");
-            Ok((!is_of_another_node).then_some(HttpSocket::Unbound(wanted)))
+            let is_registry = key == keys::OTTLA_REGISTRY_LISTENER.name();
+            Ok((!is_of_another_node && !is_registry).then_some(HttpSocket::Unbound(wanted)))
         }
         Err(error) => Err(error),
     }
@@ -169,8 +170,11 @@ mod tests {
         ] {
             let config = Config::load(&sources).unwrap();
             let opened = listen(&config, keys::OTTLA_REGISTRY_LISTENER, "registry", taken.clone()).await;
-            assert_eq!(opened.map(|it| it.unwrap().address()).ok(), (!is_fatal).then_some(None));
+            assert_eq!(opened.map(|it| it.is_none()).ok(), (!is_fatal).then_some(true));
         }
+        let config = Config::load(&Sources::default()).unwrap();
+        let retried = listen(&config, keys::OTTLA_CONSOLE_LISTENER, "console", taken).await;
+        assert_eq!(retried.unwrap().unwrap().address(), None);
     }
 
     #[tokio::test(start_paused = true)]
