@@ -33,7 +33,6 @@ class RackCluster(Cluster):
     def __init__(self) -> None:
         super().__init__(3, config=SETTINGS)
         self.overrides: defaultdict[int, dict[str, str]] = defaultdict(dict)
-        # These ports are not ephemeral, so no client's connection can take one while its node is down.
         self._port_of: defaultdict[tuple[int, int], int] = defaultdict(free_port)
         self.environment = {key: value for key, value in os.environ.items() if not key.startswith(("OTTLA_", "KAFKA_"))} | {
             "PATH": f"{self.dir}/bin:{os.environ['PATH']}",

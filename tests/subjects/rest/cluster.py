@@ -73,8 +73,6 @@ def is_listening(port: int) -> bool:
 class HttpCluster(Cluster):
     def __init__(self, brokers: int = 1, config: Mapping[str, object] | None = None) -> None:
         super().__init__(brokers, config=config)
-        # These ports are not ephemeral, so no client's connection can take one while its node is down.
-        self._ports = [free_port() for _ in self._ports]
         self.http_ports = [free_port() for _ in self.nodes]
 
     def properties(self, node: int) -> dict[str, object]:

@@ -73,6 +73,12 @@ impl DeadLetters {
         queue::is_supported(&image) && queue::topic_of(&image, group_id).is_some()
     }
 
+    /// Returns whether the group's failed jobs may have letters. A group that pauses its letters still asks for copies.
+    #[must_use]
+    pub(crate) fn may_exist(&self, group_id: &str) -> bool {
+        self.is_enabled(group_id) || queue::copies_records(&self.live.image(), group_id)
+    }
+
     /// Logs a warning, once per problem, if the group names a dead-letter topic that cannot be used.
     pub(crate) fn warn_if_misconfigured(&self, group_id: &str) {
         let image = self.live.image();

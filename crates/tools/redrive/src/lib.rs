@@ -155,7 +155,7 @@ impl Redrive {
             if let Some(matcher) = &mut matcher {
                 (offsets, count) = self.select(partition, matcher, summary).await?;
             } else {
-                compacted = self.count_compacted(partition).await?;
+                compacted = self.count_compacted(partition).await.unwrap_or(0);
             }
             if !is_dry_run {
                 let id = (&*partition.topic, partition.partition);
@@ -171,9 +171,9 @@ impl Redrive {
     }
 
     /// Counts the waiting jobs that compaction has removed. A redrive ends them, because writing one again would replace the newer
-    /// record of its key. Returns 0 to a user who may not read the topic or its settings.
+    /// record of its key. An error only costs that number, which a user without Read cannot get.
     async fn count_compacted(&self, partition: &FailedPartition) -> Result<u64, ClientError> {
-        let settings = Settings::of_topic(&self.cluster, &partition.topic).await.unwrap_or_default();
+        let settings = Settings::of_topic(&self.cluster, &partition.topic).await?;
         if settings.text("cleanup.policy").is_none_or(|policy| !policy.contains("compact")) {
             return Ok(0);
         }
@@ -181,10 +181,7 @@ impl Redrive {
         let mut reader = FailedReader::new(Arc::clone(&self.cluster), &self.group, vec![partition.clone()]);
         let mut missing = partition.counts.waiting;
         while !reader.is_done() {
-            match reader.next().await {
-                Err(error) if error.code() == Some(ErrorCode::TopicAuthorizationFailed) => return Ok(0),
-                jobs => missing = missing.saturating_sub(jobs?.len() as u64),
-            }
+            missing = missing.saturating_sub(reader.next().await?.len() as u64);
         }
         Ok(missing)
     }

@@ -157,18 +157,19 @@ fn deleted_jobs_stay_listed_while_dead_letters_are_turned_off() {
         let metrics = http::get(broker.metrics_address().unwrap(), "/metrics").body;
         metrics.lines().any(|line| line.starts_with("ottla_share_group_failed_jobs") && line.ends_with(" 1"))
     };
-    let name_topic = |name: &str| {
-        ottla(&broker, &format!("config set group:{GROUP} errors.deadletterqueue.topic.name={name} --yes"));
+    let set = |setting: &str| {
+        ottla(&broker, &format!("config set group:{GROUP} errors.deadletterqueue.{setting} --yes"));
     };
     until("the job is counted", has_waiting_job);
+    set("topic.name=");
     trim(&broker, "end");
     until("its deletion is stored", || !has_waiting_job());
-    name_topic("");
+    set("copy.record.enable=false");
     tool(&broker, &format!("produce {TOPIC} --value later")).succeeds();
     take(&broker, "--ack reject");
     trim(&broker, "end");
     until("the job without a letter is forgotten", || broker.has_logged("deleted before a redrive"));
-    name_topic("dlq.all");
+    set("topic.name=dlq.all");
     assert_says(&redrive(&broker, "--yes").run(), "sent 1 job back to shares as new");
     assert_eq!(take(&broker, ""), "job\n");
 }

@@ -144,7 +144,8 @@ fn repartitioning_places_keys_as_their_producers_do() {
 
     ottla("produce mixed -K : --partition 1").stdin(lines).succeeds();
     expect_refusal(|| ottla("topic copy mixed chosen"), "--partitioner");
-    ottla("topic copy mixed chosen --partitioner crc32").succeeds();
+    expect_question(|| ottla("topic copy mixed chosen --partitioner crc32"), "can change their order");
+    ottla("topic copy mixed chosen --partitioner crc32 --yes").succeeds();
     assert_eq!(placement("chosen"), placement("expected"));
     ottla("topic copy mixed same").succeeds();
     assert_eq!(placement("same"), placement("mixed"));

@@ -75,6 +75,10 @@ pub(super) fn topic_of<'a>(image: &'a MetadataImage, group_id: &str) -> Option<&
     name.filter(|name| !name.is_empty())
 }
 
+pub(super) fn copies_records(image: &MetadataImage, group_id: &str) -> bool {
+    group_value(image, group_id, group_entity::ERRORS_DEADLETTERQUEUE_COPY_RECORD_ENABLE).is_some_and(is_true)
+}
+
 impl<'a> QueueRules<'a> {
     pub(super) fn new(live: &LiveConfigs, image: &'a MetadataImage) -> Self {
         let dynamic = image.dynamic_broker_configs(BrokerId(live.config.node_id()));
@@ -109,9 +113,7 @@ impl<'a> QueueRules<'a> {
         if !exists && !self.creates_topics {
             return Err(Misconfiguration::TopicMissing(topic.to_owned()));
         }
-        let copies =
-            group_value(self.image, group_id, group_entity::ERRORS_DEADLETTERQUEUE_COPY_RECORD_ENABLE);
-        Ok(Queue { topic, copies_records: copies.is_some_and(is_true) })
+        Ok(Queue { topic, copies_records: copies_records(self.image, group_id) })
     }
 
     fn is_allowed(&self, name: &str) -> bool {

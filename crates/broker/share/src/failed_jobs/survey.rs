@@ -94,7 +94,7 @@ impl Share {
         let log_start = self.log_start_offset(partition)?;
         let Some(first) = report.first_offset.filter(|first| *first < log_start.0) else { return Ok(()) };
         self.change_failed_jobs(group, partition, FailedJobsChange::Deleted(log_start)).await?;
-        if !self.dead_letters.is_enabled(group) {
+        if !self.dead_letters.may_exist(group) {
             let deleted = FailedJobsChange::Forget(std::iter::once(first..log_start.0).collect());
             let count = self.change_failed_jobs(group, partition, deleted).await?;
             let (partition, _) = self.partitions.led(partition)?;

@@ -82,7 +82,7 @@ pub(super) async fn run(session: &Session, args: &CopyArgs) -> Result<Outcome, F
 
 /// Explains why the copy has found fewer records than its plan.
 fn missing(number: u64, args: &CopyArgs) -> Failure {
-    let omitted = args.filter.as_ref().and_then(Filter::omitted);
+    let omitted = args.filter.as_ref().filter(|_| !args.skip_unreadable).and_then(Filter::omitted);
     let cause = omitted.unwrap_or_else(|| "the source has deleted or compacted them meanwhile".to_owned());
     Failure::new("INCOMPLETE", format!("the copy lacks {} of its plan: {cause}", records(number)))
 }

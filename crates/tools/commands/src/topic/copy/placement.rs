@@ -45,19 +45,23 @@ impl Placement {
         if !keys.exist {
             return Ok(by_key(keys.partitioner.unwrap_or_default()));
         }
-        let (of_source, has_grown) = match partitioning::detect(&route.from.cluster, &source.name).await {
-            Ok(placement) => (Ok(placement.partitioner), !placement.earlier_counts.is_empty()),
-            Err(PlacementError::Grown { partitioner, .. }) => (Ok(partitioner), false),
-            Err(error) => (Err(error), false),
+        let name = &source.name;
+        let (of_source, disorder) = match partitioning::detect(&route.from.cluster, name).await {
+            Ok(placement) if placement.earlier_counts.is_empty() => (Ok(placement.partitioner), None),
+            Ok(placement) => (Ok(placement.partitioner), Some(format!("Partitions were added to {name}"))),
+            Err(PlacementError::Grown { partitioner, .. }) => (Ok(partitioner), None),
+            Err(error @ PlacementError::Unexplained { .. }) => {
+                (Err(error), Some(format!("No known partitioner explains the keys of {name}")))
+            }
+            Err(error) => (Err(error), None),
         };
         let placement = match keys.partitioner.or(is_hash_irrelevant.then(Partitioner::default)) {
             Some(partitioner) => by_key(partitioner),
             None => Self::like_producers(route, target, of_source, may_keep, plan).await?,
         };
-        if has_grown && matches!(placement, Self::ByKey { .. }) {
+        if let (Some(cause), Self::ByKey { .. }) = (disorder, placement) {
             plan.destroys(format!(
-                "Partitions were added to {}, so a key's records from before and after that can change their order.",
-                source.name
+                "{cause}, so a key's records from different partitions can change their order."
             ));
         }
         Ok(placement)
