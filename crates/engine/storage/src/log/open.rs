@@ -119,6 +119,7 @@ impl Log {
             producers,
             files,
             report,
+            ..
         } = load(&location, &config, facts, &own_tails, now)?;
         let checkpointed_start = facts.log_start_offset.unwrap_or(Offset(0));
         let tiered = config.tiered.map(|_| Tiered::beginning_at(checkpointed_start));

@@ -61,7 +61,7 @@ pub(super) enum Anomaly {
     NoDigest,
     /// The log's offsets contradict the checkpoints.
     WrongOffsets,
-    /// Only the process died, but the batches before the segment at this offset are missing.
+    /// Only the process died, but batches before this offset are missing or have wrong offsets.
     LostBefore(Offset),
 }
 

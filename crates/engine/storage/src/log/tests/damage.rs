@@ -131,6 +131,20 @@ fn a_base_offset_at_the_end_of_the_range_is_damage() {
 }
 
 #[test]
+fn after_a_kill_a_raised_base_offset_past_the_recovery_point_is_damage() {
+    let (fs, config, bytes) = written();
+    for (batch, raise) in [4, 5].into_iter().flat_map(|batch| [(batch, 1), (batch, 65_000)]) {
+        let image = fs.crash_of_process();
+        let name = format!("{:020}.log", batch / 3 * 3);
+        overwrite(&image, &name, batch % 3 * BATCH_BYTES, &(batch + raise).to_be_bytes());
+        let log = super::batches::open_after_kill(&image, &config, hint(Offset(0), Offset(0), false));
+        let (from, to) = (batch.cast_signed(), batch.cast_signed() + 1);
+        assert_eq!((damaged_offsets(&log), log.log_end_offset()), (vec![(from, to)], Offset(9)), "{raise}");
+        assert_eq!(contents(&log, Offset(to), 1 << 20), bytes[((batch + 1) * BATCH_BYTES) as usize..]);
+    }
+}
+
+#[test]
 fn a_read_that_would_not_advance_is_reported_as_corruption() {
     let (fs, config, _) = written();
     overwrite(&fs, "00000000000000000000.log", BATCH_BYTES, &0i64.to_be_bytes());
