@@ -80,15 +80,22 @@ def a_broken_type_is_a_finding_until_it_is_removed(lake: Lake) -> None:
     assert [float(row["price"]) for row in lake.rows("fixed")] == [1.5, 0.25] and not lake.report("fixed")["notes"]
 
 
+def trim_to_each(lake: Lake, topic: str, offsets: list[int]) -> None:
+    """Names partition 0 once for each offset, which a client library would not."""
+    leader = lake.partitions(topic)[0].leader
+    assert leader is not None
+    partitions = wire.array(struct.pack(">iq", 0, offset) for offset in offsets)
+    body = wire.array([wire.string(topic) + partitions]) + struct.pack(">i", 60_000)
+    assert wire.call(lake.broker_address(leader), DELETE_RECORDS, 0, body, 90)
+
+
 def a_table_finishes_first(lake: Lake) -> None:
     admin = AdminClient({"bootstrap.servers": lake.bootstrap})
-    offsets = wire.array(struct.pack(">iq", 0, offset) for offset in (100, 1))
-    trim_twice = wire.array([wire.string("named_twice") + offsets]) + struct.pack(">i", 60_000)
     actions: dict[str, Callable[[], object]] = {
         "deleted": lambda: error_of(admin.delete_topics(["deleted"])),
         "at_once": lambda: error_of(admin.delete_topics(["at_once"], operation_timeout=0)),
         "trimmed": lambda: error_of(admin.delete_records([TopicPartition("trimmed", 0, -1)])),
-        "named_twice": lambda: wire.call(lake.broker_address(lake.partitions("named_twice")[0].leader), DELETE_RECORDS, 0, trim_twice, 90),
+        "named_twice": lambda: trim_to_each(lake, "named_twice", [100, 1]),
         "by_verb": lambda: lake.ottla("topic", "delete", "by_verb", "--yes"),
         "disabled": lambda: lake.ottla("table", "disable", "disabled"),
     }
