@@ -119,8 +119,8 @@ impl Partition {
         !(self.drain_locked(state, Successors::InSync) && has_acknowledged)
     }
 
-    /// Returns whether a pause would last for a follower's whole catch-up. Below the minimum ISR the high watermark stands still, so
-    /// reaching it says nothing.
+    /// Returns whether the follower lags so much that a drain would pause writes until it has caught up. Below the minimum ISR the high
+    /// watermark does not advance, so a follower can reach it while it is far from the log end offset.
     fn is_far_behind(&self, state: &State, follower: BrokerId, end: Offset) -> bool {
         let Some(leader) = state.open.as_ref().and_then(OpenPartition::leader) else { return false };
         let since = (self.host.monotonic_clock)().plus_ms(-self.host.lag_time_max_ms);

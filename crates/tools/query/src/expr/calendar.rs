@@ -131,6 +131,6 @@ pub(super) fn scale(interval: Interval, apply: impl Fn(f64) -> f64) -> Option<In
     Some(Interval {
         months: whole(months)?.try_into().ok()?,
         days: whole(days.trunc() + month_days.trunc() + more_days)?.try_into().ok()?,
-        ns: whole(us.round_ties_even())?.checked_mul(1000).filter(|ns| i64::try_from(ns / 1000).is_ok())?,
+        ns: whole(us.round_ties_even())?.checked_mul(1000).and_then(Interval::checked_ns)?,
     })
 }
