@@ -90,8 +90,6 @@ pub(crate) struct Loaded {
     pub(crate) recovery_point: Offset,
     /// Offset gaps found after the recovery point.
     pub(crate) gaps: Option<PendingGaps>,
-    /// Offsets run backwards after the recovery point. No checksum covers a base offset, and one that damage has raised looks like a gap.
-    has_overlap: bool,
     /// The limit for holes. `None` if it is unknown, so that the existing ones must be accepted.
     pub(crate) segments_adjoin_from: Option<Offset>,
     pub(crate) epochs: LeaderEpochCache,
@@ -163,7 +161,6 @@ pub(crate) fn load(
 fn find_anomaly(plan: &Plan, config: &LogConfig, attempt: &Result<Loaded, StorageError>) -> Option<Anomaly> {
     match attempt {
         _ if plan.method == Method::Rebuild => None,
-        Ok(loaded) if loaded.has_overlap => Some(Anomaly::LostBefore(loaded.log_end_offset)),
         Ok(loaded) if let Some(next) = loaded.segment_after_loss(plan, config) => {
             Some(Anomaly::LostBefore(next))
         }
@@ -185,7 +182,6 @@ impl Loaded {
             log_end_offset: start,
             recovery_point: start,
             gaps: None,
-            has_overlap: false,
             segments_adjoin_from: plan.knows_holes.then_some(plan.limits.segments_adjoin_from),
             epochs: LeaderEpochCache::default(),
             producers: ProducerState::default(),

@@ -7,7 +7,7 @@ use model::batch::{BATCH_HEADER_LEN, BatchError, BatchHeader, check_crc};
 use model::{LeaderEpoch, Offset, clamp};
 
 use super::Method;
-use crate::batch_cursor::BatchCursor;
+use crate::batch_cursor::{BatchCursor, parse_within};
 use crate::error::StorageError;
 use crate::fs::File;
 use crate::fs::mapped_reads::{try_copy, try_inspect};
@@ -77,11 +77,23 @@ impl Check<'_> {
             Err(Mismatch::Empty) => "found zeros instead of a batch".to_owned(),
             Err(Mismatch::NotABatch(reason)) => reason,
         };
-        if self.method == Method::Reopen || !self.is_past_flushed() {
+        // A kill can tear a batch, but it leaves no whole one that may not follow its predecessor.
+        let is_misplaced = self.method == Method::Resume && self.has_intact_batch_at(position)?;
+        if is_misplaced || self.method == Method::Reopen || !self.is_past_flushed() {
             return Err(StorageError::Corrupt { path: self.path.to_owned(), position, reason });
         }
         self.stopped_at = Some(reason);
         Ok(None)
+    }
+
+    /// Returns whether a batch with the right checksum is there, whatever its offsets and leader epoch.
+    fn has_intact_batch_at(&mut self, position: u64) -> Result<bool, StorageError> {
+        let bytes = self.window.at(self.file, self.path, position, BATCH_HEADER_LEN, HOP_BYTES)?;
+        let Ok(header) = parse_within(bytes, self.file_len.saturating_sub(position)) else {
+            return Ok(false);
+        };
+        let checked = self.window.check_crc(self.file, self.path, position, header.size())?;
+        Ok(matches!(checked, Some(Ok(()))))
     }
 
     /// Returns whether the next batch is past the flushed part, so that it may be missing.

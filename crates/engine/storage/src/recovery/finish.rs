@@ -22,12 +22,10 @@ impl Recovery<'_> {
         let first = segments.first().map_or(Offset(0), |first| first.base_offset);
         let log_start_offset = self.plan.log_start_offset.unwrap_or(first).max(first).min(log_end_offset);
         let (snapshot_offset, producers) = self.load_producers(&segments, files)?;
-        let mut has_overlap = false;
         // The walk skipped everything before the last index entry.
         if self.plan.method == Method::Resume {
             let tail = scan_tail(&segments, self.plan.synced_below())?;
             self.gaps = tail.gaps;
-            has_overlap = tail.has_overlap;
             self.verify_recent_aborts(&segments, tail.has_marker)?;
         }
         if self.plan.method != Method::Reopen {
@@ -89,7 +87,6 @@ impl Recovery<'_> {
             log_end_offset,
             recovery_point,
             gaps,
-            has_overlap,
             segments_adjoin_from: self.plan.knows_holes.then_some(self.plan.limits.segments_adjoin_from),
             epochs,
             producers,
@@ -117,10 +114,12 @@ impl Recovery<'_> {
 struct Tail {
     gaps: Option<PendingGaps>,
     has_marker: bool,
-    has_overlap: bool,
 }
 
 /// Reads the batch headers from `recovery_point` on.
+///
+/// # Errors
+/// `Corrupt` if offsets run backwards. No checksum covers a base offset, and one that damage has raised looks like a gap until then.
 fn scan_tail(segments: &[Segment], recovery_point: Offset) -> Result<Tail, StorageError> {
     let first = segments.partition_point(|segment| segment.base_offset <= recovery_point).saturating_sub(1);
     let segments = segments.get(first..).unwrap_or_default();
@@ -128,7 +127,9 @@ fn scan_tail(segments: &[Segment], recovery_point: Offset) -> Result<Tail, Stora
     let mut tail = Tail::default();
     let mut previous_end = Offset(i64::MIN);
     for segment in segments {
-        tail.has_overlap |= segment.base_offset < previous_end;
+        if segment.base_offset < previous_end {
+            return Err(segment.corrupt(0, format!("the previous segment ends at offset {previous_end}")));
+        }
         let Some(start) = segment.find(end)? else {
             // A roll after a gap, killed before its first batch was written.
             if segment.base_offset > end {
@@ -139,9 +140,13 @@ fn scan_tail(segments: &[Segment], recovery_point: Offset) -> Result<Tail, Stora
         };
         let file = segment.file()?;
         let mut scan = segment.scan(&*file, start.position, segment.size);
-        while let Some((_, header)) = scan.next()? {
+        while let Some((position, header)) = scan.next()? {
+            if header.base_offset < previous_end {
+                return Err(
+                    segment.corrupt(position, format!("the previous batch ends at offset {previous_end}"))
+                );
+            }
             PendingGaps::add(&mut tail.gaps, end, &header);
-            tail.has_overlap |= header.base_offset < previous_end;
             tail.has_marker |= header.attributes.is_control();
             end = header.next_offset();
             previous_end = end;

@@ -13,7 +13,7 @@
 //! | position | meaning | consequence |
 //! |---|---|---|
 //! | from [`Plan::durable_below`] on | a write that the crash has torn | The log ends there. The flush journal may extend it again. |
-//! | earlier, and the log continues after it | damage | `Rebuild` marks the range for repair, and keeps all other batches. |
+//! | earlier or after a kill, and the log continues after it | damage | `Rebuild` marks the range for repair, and keeps all other batches. |
 //! | earlier, and nothing follows | the log is *short* | It ends there, and [`super::verdict`] decides whether it may serve. |
 //!
 //! # Example
@@ -61,7 +61,7 @@ pub(super) enum Anomaly {
     NoDigest,
     /// The log's offsets contradict the checkpoints.
     WrongOffsets,
-    /// Only the process died, but batches before this offset are missing or have wrong offsets.
+    /// Only the process died, but batches before this offset are missing.
     LostBefore(Offset),
 }
 
@@ -78,6 +78,8 @@ pub(super) struct Plan {
     pub(super) trusted_below: Offset,
     /// The segments once had every batch below this offset durably, so a defect there is damage.
     pub(super) durable_below: Offset,
+    /// Only the process died, so at most the last write is torn, and invalid bytes before it are damage.
+    pub(super) was_killed: bool,
     /// The legitimate gaps among the durable batches.
     pub(super) limits: GapLimits,
     /// `limits` is exact about holes. Otherwise the holes that the log has are accepted.
@@ -138,6 +140,7 @@ impl Plan {
             recovery_point,
             trusted_below: if has_all_writes { END } else { recovery_point.unwrap_or_default() },
             durable_below,
+            was_killed: facts.stop == Stop::ProcessDied && !is_copy,
             limits: limits.at_least(log_start_offset.unwrap_or_default()),
             knows_holes: repairs_holes || summary.is_some_and(|it| it.segments_adjoin_from.is_some()),
             accepts_new_gaps,

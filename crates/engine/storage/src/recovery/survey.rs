@@ -139,6 +139,8 @@ impl Recovery<'_> {
         for defect in defects {
             let Range { start, end: after } = defect.positions;
             let was_durable = self.plan.requires(defect.from) || defect.to <= self.plan.durable_below;
+            // A gap may have been copied from a compacted log.
+            let was_written = was_durable || self.plan.was_killed && !defect.is_missing;
             let is_last = after == file_len;
             match next {
                 // The segment was copied while it was the active one, which leaves a hole.
@@ -152,7 +154,7 @@ impl Recovery<'_> {
                     (end, len) = (damage.to, damage.positions.end);
                     segment.damage.push(damage);
                 }
-                _ if was_durable && (!is_last || next.is_some()) => segment.damage.push(defect),
+                _ if was_written && (!is_last || next.is_some()) => segment.damage.push(defect),
                 _ => {
                     (end, len, ends_log) = (defect.from, start, true);
                     reason = (!is_padding(&header_bytes(segment, start)?)).then_some(defect.reason);

@@ -132,18 +132,8 @@ fn a_base_offset_at_the_end_of_the_range_is_damage() {
 
 #[test]
 fn after_a_kill_a_raised_base_offset_past_the_recovery_point_is_damage() {
-    assert_raised_base_offsets_are_damage(&[4, 5]);
-}
-
-#[test]
-#[ignore = "fails: recovery truncates the log at the damaged batch"]
-fn after_a_kill_a_raised_base_offset_in_the_second_last_batch_is_damage() {
-    assert_raised_base_offsets_are_damage(&[7]);
-}
-
-fn assert_raised_base_offsets_are_damage(batches: &[u64]) {
     let (fs, config, bytes) = written();
-    for (batch, raise) in batches.iter().flat_map(|batch| [(*batch, 1), (*batch, 65_000)]) {
+    for (batch, raise) in (3..8u64).flat_map(|batch| [(batch, 1), (batch, 65_000)]) {
         let image = fs.crash_of_process();
         let name = format!("{:020}.log", batch / 3 * 3);
         overwrite(&image, &name, batch % 3 * BATCH_BYTES, &(batch + raise).to_be_bytes());
