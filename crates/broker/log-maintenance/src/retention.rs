@@ -41,7 +41,6 @@ impl Retention {
             let this = Arc::clone(&self);
             let pass = move || {
                 let node = &this.node;
-                node.retention_time.store_if_due(&node.log_manager);
                 node.log_manager.enforce_retention(&*node.replicas, &|id| held_from(node, id), now)
             };
             let pass = file_work::begin(Task::restarted("retention"), pass).await.unwrap_or_default();
@@ -53,11 +52,11 @@ impl Retention {
         }
     }
 
-    /// Flushes logs whose `flush.ms` has expired and drains the deletion queue, until the broker
-    /// stops.
+    /// Flushes logs whose `flush.ms` has expired, drains the deletion queue and records the time, until the broker stops.
     pub(crate) async fn maintain_files(self: Arc<Self>) {
         let wait = self.duration(keys::LOG_FLUSH_SCHEDULER_INTERVAL_MS).min(FILES_INTERVAL_MAX);
         let mut removal = None;
+        let mut recording = None;
         while self.sleep(wait).await {
             self.node.log_manager.flush_overdue(clock::monotonic());
             // Removing a large log takes seconds, which must not delay the flushes.
@@ -70,6 +69,14 @@ impl Retention {
                     failures.note("remove deleted files", log_manager.failed_removal());
                 };
                 removal = Some(file_work::begin(Task::restarted("log-files"), remove));
+            }
+            // The next run must know of a jump of the clock, even if it starts before the next retention pass.
+            if recording.as_ref().is_none_or(JoinHandle::is_finished)
+                && let Some(run) = self.node.retention_time.unrecorded_run()
+            {
+                let node = Arc::clone(&self.node);
+                let record = move || node.retention_time.record(run, &node.log_manager);
+                recording = Some(file_work::begin(Task::restarted("log-files"), record));
             }
         }
     }

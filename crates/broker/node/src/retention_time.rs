@@ -51,7 +51,9 @@ impl RetentionTime {
             restored_at: if log_manager.is_restored() { Some(wall) } else { last.and_then(|(_, at)| at) },
             spared_logs: AtomicUsize::new(0),
         };
-        time.store_if_due(log_manager);
+        if let Some(run) = time.unrecorded_run() {
+            time.record(run, log_manager);
+        }
         time
     }
 
@@ -65,17 +67,21 @@ impl RetentionTime {
         self.clock.lock().is_held_back()
     }
 
-    /// Records the time for the next run, if it has moved on enough. Blocks on the disks.
-    pub fn store_if_due(&self, log_manager: &LogManager) {
+    /// Returns the time to record for the next run, if it has moved on enough, or a jump has begun or ended.
+    pub fn unrecorded_run(&self) -> Option<LastRun> {
         let run = self.clock.lock().last_run(clock::now(), clock::since_boot());
+        let minutes_held = |run: LastRun| run.held_back_ms.unsigned_abs().div_ceil(60_000);
         let is_current = |stored: LastRun| {
             stored.time.0.abs_diff(run.time.0) < STORE_INTERVAL_MS
-                && stored.held_back_ms / 60_000 == run.held_back_ms / 60_000
+                && minutes_held(stored) == minutes_held(run)
         };
-        if !self.stored.lock().is_some_and(is_current) {
-            log_manager.store_last_run(run, self.restored_at);
-            *self.stored.lock() = Some(run);
-        }
+        (!self.stored.lock().is_some_and(is_current)).then_some(run)
+    }
+
+    /// Blocks on the disks.
+    pub fn record(&self, run: LastRun, log_manager: &LogManager) {
+        log_manager.store_last_run(run, self.restored_at);
+        *self.stored.lock() = Some(run);
     }
 
     /// Returns the time that is left of the week after a restore.

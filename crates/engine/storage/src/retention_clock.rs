@@ -5,7 +5,8 @@
 //! therefore ignored for an hour, during which time advances as before. A backward jump deletes nothing early
 //! and is accepted at once.
 //!
-//! A start more than a day after the last run counts as such a jump, because a node cannot tell downtime from a wrong clock.
+//! A start more than a day after the last run counts as such a jump, because a node cannot tell downtime from a wrong clock. A restart during
+//! a jump does not end the wait.
 //!
 //! Pure: both clocks are arguments.
 
@@ -24,7 +25,7 @@ const DOWNTIME_MS_MAX: i64 = 24 * 60 * 60 * 1000;
 pub struct LastRun {
     /// The time that the clock showed.
     pub time: Millis,
-    /// How long a jump had lasted that was not accepted yet. Without it, a node that only runs briefly would never accept one.
+    /// How long a jump had lasted that was not accepted yet, or 0 if there was none. Without it, a node that only runs briefly would never accept one.
     pub held_back_ms: i64,
 }
 
@@ -42,7 +43,8 @@ impl RetentionClock {
     /// Returns the clock of a process that starts at `wall`.
     #[must_use]
     pub fn resume(last: LastRun, wall: Millis, monotonic: Millis) -> Self {
-        if wall.0.saturating_sub(last.time.0) <= DOWNTIME_MS_MAX {
+        let trusted_ms = if last.held_back_ms > 0 { TOLERANCE_MS } else { DOWNTIME_MS_MAX };
+        if wall.0.saturating_sub(last.time.0) <= trusted_ms {
             return Self::default();
         }
         let since = Millis(monotonic.0.saturating_sub(last.held_back_ms));
@@ -55,7 +57,8 @@ impl RetentionClock {
     /// Returns the state for [`Self::resume`].
     pub fn last_run(&mut self, wall: Millis, monotonic: Millis) -> LastRun {
         let time = self.now(wall, monotonic);
-        LastRun { time, held_back_ms: self.ahead.map_or(0, |(_, since)| monotonic.0.saturating_sub(since.0)) }
+        let held_back_ms = self.ahead.map_or(0, |(_, since)| monotonic.0.saturating_sub(since.0).max(1));
+        LastRun { time, held_back_ms }
     }
 
     /// Returns the time to use for retention. `wall` is the wall-clock time, and `monotonic` is read from a
@@ -113,6 +116,18 @@ mod tests {
         let mut again = RetentionClock::resume(last, Millis(51 * YEAR + HOUR), Millis(0));
         assert_eq!(now(&mut again, 51 * YEAR + HOUR, 0), 50 * YEAR + HOUR / 2);
         assert_eq!(now(&mut again, 51 * YEAR + 3 * HOUR / 2, HOUR / 2), 51 * YEAR + 3 * HOUR / 2);
+    }
+
+    #[test]
+    fn a_restart_does_not_accept_a_small_step() {
+        let mut clock = RetentionClock::default();
+        now(&mut clock, 1000 * HOUR, 0);
+        let last = clock.last_run(Millis(1009 * HOUR), Millis(0));
+
+        let mut restarted = RetentionClock::resume(last, Millis(1009 * HOUR), Millis(0));
+        assert_eq!(now(&mut restarted, 1009 * HOUR, 0), 1000 * HOUR);
+        assert_eq!(now(&mut restarted, 1010 * HOUR, HOUR), 1010 * HOUR);
+        assert!(!RetentionClock::resume(last, Millis(1000 * HOUR), Millis(0)).is_held_back());
     }
 
     #[test]
