@@ -123,6 +123,20 @@ def evolution(lake: Lake) -> None:
     assert_same(own(lake.flushed_rows("captured")), [{"deleted": True, "__deleted": "no", "unit-price": 5}], "captured")
 
 
+def text_and_bytes(lake: Lake) -> None:
+    """Avro lets a field change between the two, in either direction."""
+    lake.ottla("topic", "create", "promoted", "-n", "1")
+    lake.ottla("table", "enable", "promoted")
+    old = avro(lake, "promoted", record(("a", "string"), ("b", "bytes")))
+    new = avro(lake, "promoted", record(("a", "bytes"), ("b", "string")))
+    write(lake, "promoted", [old({"a": "text", "b": b"\xff"})])
+    lake.ottla("table", "flush", "promoted")
+    write(lake, "promoted", [new({"a": b"\xfe", "b": "more"})])
+    expected = [{"a": "text", "b": b"\xff", "a_2": None, "b_2": None}, {"a": None, "b": None, "a_2": b"\xfe", "b_2": "more"}]
+    assert_same(own(lake.flushed_rows("promoted")), expected, "promoted")
+    assert "field a is split into the columns a (string) and a_2 (binary)" in str(lake.report("promoted")["notes"])
+
+
 def plain_json(lake: Lake) -> None:
     write(lake, "plain", [b'{"a": 1.10}'])
     lake.ottla("table", "enable", "plain", "value=latest")
@@ -383,6 +397,7 @@ def main() -> None:
         for format in ("avro", "protobuf", "json"):
             random_types(lake, rng, format)
         evolution(lake)
+        text_and_bytes(lake)
         plain_json(lake)
         declared_json(lake)
         inferred_json(lake)

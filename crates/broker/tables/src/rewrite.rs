@@ -205,6 +205,7 @@ fn describe(Flaw { description, remedy }: &Flaw, table: &str) -> ColumnFlaw {
     let advice = match remedy {
         Remedy::Rewrite => &format!("run `ottla table rewrite {table}`"),
         Remedy::ChangeType => "they break its type in ottla.table.types, so widen or remove that",
+        Remedy::ReadBoth => "no column holds both text and bytes exactly, so read both",
         Remedy::NewTable => {
             "a column that partitions, sorts or identifies the rows cannot be rewritten, so only a new table can have another type"
         }

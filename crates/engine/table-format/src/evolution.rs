@@ -329,10 +329,11 @@ fn fits(kind: &Type, shape: &Shape) -> bool {
     }
 }
 
-/// Returns whether a column takes the values of a shape that does not [fit](fits) it. A string holds any value. A value whose type varies
-/// goes to its field's column, which widens when it has to refuse one.
+/// Returns whether a column takes the values of a shape that does not [fit](fits) it. A string holds any value but bytes, whose
+/// Base64 would look like the text around it. A value whose type varies goes to its field's column, which widens when it has to refuse one.
 fn converts(kind: &Type, shape: &Shape) -> bool {
     match (kind, shape) {
+        (_, Shape::Bytes) => false,
         (Type::Primitive(Primitive::String), _) | (Type::Primitive(_), Shape::Json | Shape::Union(_)) => true,
         (Type::List { element, .. }, Shape::List(shape)) => converts(element, shape),
         (Type::Map { key, value, .. }, Shape::Map(keys, values)) => {

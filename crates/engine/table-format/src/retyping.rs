@@ -32,6 +32,8 @@ pub enum Remedy {
     ChangeType,
     /// The table's partitioning or sort order needs the column, so only a new table can have another one.
     NewTable,
+    /// The field has had both text and bytes. In one column, a reader could not tell the text from Base64.
+    ReadBoth,
 }
 
 #[derive(Debug)]
@@ -105,7 +107,9 @@ impl Planner<'_> {
         }
         let is_pinned = group.iter().any(|field| field.has_id(&|id| self.pinned_ids.contains(&id)));
         let is_refused = misfits.iter().all(|needs| needs.is_refused);
-        let remedy = if is_unchanged && (is_refused || is_pinned) && self.has_fixed_type(path) {
+        let remedy = if mixes_text_and_bytes(group) {
+            Remedy::ReadBoth
+        } else if is_unchanged && (is_refused || is_pinned) && self.has_fixed_type(path) {
             Remedy::ChangeType
         } else if is_pinned || is_key || wanted.is_none() || is_unchanged && is_refused {
             Remedy::NewTable
@@ -203,6 +207,18 @@ impl Planner<'_> {
 
 /// The field id and type of a column, or of its elements.
 type Stored<'a> = (i32, &'a Type);
+
+/// Returns whether these columns, or their elements, include a string and a binary one.
+fn mixes_text_and_bytes(group: &[&Field]) -> bool {
+    fn innermost(kind: &Type) -> &Type {
+        match kind {
+            Type::List { element: inner, .. } | Type::Map { value: inner, .. } => innermost(inner),
+            _ => kind,
+        }
+    }
+    let has = |primitive| group.iter().any(|field| *innermost(&field.kind) == Type::Primitive(primitive));
+    has(Primitive::String) && has(Primitive::Binary)
+}
 
 fn describe(group: &[&Field], path: &str, has_misfits: bool) -> String {
     let column = |field: &&Field| format!("{} ({:.TYPE_CHARS_MAX$})", field.name, field.kind.to_string());
