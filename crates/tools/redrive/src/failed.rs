@@ -31,9 +31,8 @@ pub struct FailedPartition {
 /// Where a failed job is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Listed {
+    /// It is failed or sent back in place. If the topic deletes it before it is finished, it has failed again.
     InTopic,
-    /// It may have been sent back in place and not be finished. If the topic deletes it meanwhile, it has failed again.
-    Redriven,
     Deleted,
 }
 
@@ -71,7 +70,7 @@ impl FailedJobs {
         let partition = &self.partitions[index.ok()?];
         if partition.range_from(offset).is_none_or(|range| offset < range.first_offset) {
             let (first, last) = partition.redriven_span?;
-            return (first..=last).contains(&offset).then_some(Listed::Redriven);
+            return (first..=last).contains(&offset).then_some(Listed::InTopic);
         }
         Some(if offset < partition.log_start_offset { Listed::Deleted } else { Listed::InTopic })
     }

@@ -168,7 +168,7 @@ impl Scan<'_> {
             letter.topic_id.is_some() && letter.topic_id == topic_id.as_deref().map(str::as_bytes);
         let list = self.failed.as_ref().filter(|_| is_covered);
         let listed_as = match list.map(|list| list.find(letter.topic, letter.partition, letter.offset)) {
-            Some(Some(Listed::InTopic | Listed::Redriven)) => return Ok(None),
+            Some(Some(Listed::InTopic)) => return Ok(None),
             Some(Some(Listed::Deleted)) => Some((letter.partition, letter.offset)),
             Some(None) => return Ok(self.finish(record)),
             None => None,

@@ -148,6 +148,7 @@ impl Redrive {
         if matcher.is_some() {
             self.check_size(failed.waiting(), "jobs for the filter")?;
         }
+        let mut compacts = BTreeMap::new();
         for partition in failed.partitions.iter().filter(|partition| partition.counts.waiting > 0) {
             let mut offsets = vec![(0, i64::MAX)];
             let mut count = partition.counts.waiting;
@@ -155,7 +156,12 @@ impl Redrive {
             if let Some(matcher) = &mut matcher {
                 (offsets, count) = self.select(partition, matcher, summary).await?;
             } else {
-                compacted = self.count_compacted(partition).await.unwrap_or(0);
+                if !compacts.contains_key(&partition.topic) {
+                    compacts.insert(&partition.topic, self.is_compacted(&partition.topic).await);
+                }
+                if compacts[&partition.topic] {
+                    compacted = self.count_compacted(partition).await.unwrap_or(0);
+                }
             }
             if !is_dry_run {
                 let id = (&*partition.topic, partition.partition);
@@ -170,13 +176,15 @@ impl Redrive {
         Ok(())
     }
 
+    /// Returns false if the user may not read the topic's settings.
+    async fn is_compacted(&self, topic: &str) -> bool {
+        let settings = Settings::of_topic(&self.cluster, topic).await;
+        settings.is_ok_and(|it| it.text("cleanup.policy").is_some_and(|policy| policy.contains("compact")))
+    }
+
     /// Counts the waiting jobs that compaction has removed. A redrive ends them, because writing one again would replace the newer
     /// record of its key. An error only costs that number, which a user without Read cannot get.
     async fn count_compacted(&self, partition: &FailedPartition) -> Result<u64, ClientError> {
-        let settings = Settings::of_topic(&self.cluster, &partition.topic).await?;
-        if settings.text("cleanup.policy").is_none_or(|policy| !policy.contains("compact")) {
-            return Ok(0);
-        }
         self.check_size(partition.counts.waiting, "jobs of a compacted topic")?;
         let mut reader = FailedReader::new(Arc::clone(&self.cluster), &self.group, vec![partition.clone()]);
         let mut missing = partition.counts.waiting;
