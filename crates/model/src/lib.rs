@@ -5,6 +5,7 @@
 pub mod api_error;
 pub mod batch;
 pub mod batch_builder;
+mod boolean;
 pub mod calendar;
 pub mod clamp;
 pub mod compression;
@@ -23,6 +24,7 @@ pub use batch::{
     Attributes, BATCH_HEADER_LEN, BatchError, BatchHeader, Batches, LOG_OVERHEAD, TimestampType,
 };
 pub use batch_builder::BatchBuilder;
+pub use boolean::is_true;
 pub use compression::{Compression, CompressionError, compress, decompress};
 pub use control::{ControlRecordType, EndTxnMarker, TransactionMarker};
 pub use error_code::ErrorCode;

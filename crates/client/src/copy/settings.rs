@@ -123,14 +123,13 @@ fn risk(key: &str) -> Option<Risk> {
 
 fn is_less_safe(key: &str, value: &str, than: &str) -> bool {
     let limit = |text: &str| text.trim().parse::<u64>().unwrap_or(u64::MAX);
-    let is_true = |text: &str| text.trim().eq_ignore_ascii_case("true");
     risk(key).is_some_and(|risk| match risk {
         Risk::Lower => limit(value) < limit(than),
         Risk::AddsPolicy => {
             ["delete", "compact"].iter().any(|policy| value.contains(policy) && !than.contains(policy))
         }
         Risk::Differs => value.trim() != than.trim(),
-        Risk::Enabled => is_true(value) && !is_true(than),
+        Risk::Enabled => model::is_true(value) && !model::is_true(than),
     })
 }
 

@@ -33,8 +33,7 @@ impl Config {
                 format!("use {STANDARD_AUTHORIZER}, or remove it to allow every request from any client"),
             ));
         }
-        let allows_everyone =
-            self.extra(ALLOW_EVERYONE).is_some_and(|value| value.trim().eq_ignore_ascii_case("true"));
+        let allows_everyone = self.extra(ALLOW_EVERYONE).is_some_and(model::is_true);
         let authorizer = Authorizer::new(self.extra(SUPER_USERS).unwrap_or_default(), allows_everyone);
         authorizer.map(Some).map_err(|error| {
             Problem::with_remedy(

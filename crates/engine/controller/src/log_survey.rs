@@ -324,7 +324,7 @@ fn is_tiered(image: &MetadataImage, topic_id: Uuid) -> bool {
     let configs =
         image.topic_by_id(topic_id).and_then(|topic| image.configs(&ConfigResource::topic(&*topic.name)));
     let value = configs.and_then(|configs| configs.get(REMOTE_STORAGE_ENABLE));
-    value.is_some_and(|value| value.trim().eq_ignore_ascii_case("true"))
+    value.is_some_and(model::is_true)
 }
 
 fn was_in_sync(partition: &PartitionImage, id: BrokerId) -> bool {

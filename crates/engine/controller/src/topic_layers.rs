@@ -116,14 +116,13 @@ impl TopicLayers {
 
     /// Returns whether a removal or a reset would turn a topic's remote storage on again.
     fn would_resume_tiering(&self, key: &str, operation: ConfigOperation) -> bool {
-        let is_on = |value: &str| value.trim().eq_ignore_ascii_case("true");
         let next = || match operation {
             ConfigOperation::Reset => self.tenant_default(key).map(str::to_owned),
             _ => self.after_removal(key),
         };
         key == REMOTE_STORAGE
-            && self.stored.get(key).is_some_and(|it| !is_on(it))
-            && next().is_some_and(|it| is_on(&it))
+            && self.stored.get(key).is_some_and(|it| !model::is_true(it))
+            && next().is_some_and(|it| model::is_true(&it))
     }
 
     fn name(&mut self, key: &str, value: &str) {

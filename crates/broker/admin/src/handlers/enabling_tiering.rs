@@ -45,7 +45,7 @@ impl EnablesRemoteStorage for AlterConfigsRequest {
 }
 
 fn is_on(name: &str, value: Option<&Str>) -> bool {
-    name == REMOTE_STORAGE_ENABLE && value.is_some_and(|value| value.trim().eq_ignore_ascii_case("true"))
+    name == REMOTE_STORAGE_ENABLE && value.is_some_and(|value| model::is_true(value))
 }
 
 /// Returns an error for each topic whose remote storage cannot be enabled yet.
@@ -63,7 +63,7 @@ pub(super) async fn refused(
     for name in names {
         let configs = image.configs(&ConfigResource::topic(&**name));
         let stored = configs.and_then(|configs| configs.get(REMOTE_STORAGE_ENABLE));
-        let is_on = stored.is_some_and(|value| value.trim().eq_ignore_ascii_case("true"));
+        let is_on = stored.is_some_and(model::is_true);
         let Some(topic) = image.topic(name).filter(|_| !is_on) else { continue };
         if let Err(error) = remote.check_can_enable(topic).await {
             refused.insert(name.to_string(), error);

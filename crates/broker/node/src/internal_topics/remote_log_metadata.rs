@@ -23,9 +23,7 @@ pub fn tiered_topic(image: &MetadataImage) -> Option<&Arc<TopicImage>> {
 }
 
 fn is_tiered(name: &str, configs: &ConfigImage) -> bool {
-    let is_on = configs
-        .get(topic::REMOTE_STORAGE_ENABLE)
-        .is_some_and(|value| value.trim().eq_ignore_ascii_case("true"));
+    let is_on = configs.get(topic::REMOTE_STORAGE_ENABLE).is_some_and(model::is_true);
     is_on && may_be_tiered(name)
 }
 

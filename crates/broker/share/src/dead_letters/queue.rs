@@ -76,7 +76,8 @@ pub(super) fn topic_of<'a>(image: &'a MetadataImage, group_id: &str) -> Option<&
 }
 
 pub(super) fn copies_records(image: &MetadataImage, group_id: &str) -> bool {
-    group_value(image, group_id, group_entity::ERRORS_DEADLETTERQUEUE_COPY_RECORD_ENABLE).is_some_and(is_true)
+    group_value(image, group_id, group_entity::ERRORS_DEADLETTERQUEUE_COPY_RECORD_ENABLE)
+        .is_some_and(model::is_true)
 }
 
 impl<'a> QueueRules<'a> {
@@ -118,16 +119,12 @@ impl<'a> QueueRules<'a> {
 
     fn is_allowed(&self, name: &str) -> bool {
         let set = self.image.configs(&ConfigResource::topic(name));
-        set.and_then(|set| set.get(topic::ERRORS_DEADLETTERQUEUE_GROUP_ENABLE)).is_some_and(is_true)
+        set.and_then(|set| set.get(topic::ERRORS_DEADLETTERQUEUE_GROUP_ENABLE)).is_some_and(model::is_true)
     }
 }
 
 fn group_value<'a>(image: &'a MetadataImage, group_id: &str, name: &str) -> Option<&'a str> {
     image.configs(&ConfigResource::new(ConfigResourceKind::Group, group_id))?.get(name)
-}
-
-fn is_true(value: &str) -> bool {
-    value.trim().eq_ignore_ascii_case("true")
 }
 
 #[cfg(test)]

@@ -41,7 +41,7 @@ pub fn validate_tiered_before<'a>(
     before: impl Fn(&str) -> Option<&'a str>,
     after: impl Fn(&str) -> Option<&'a str>,
 ) -> Result<(), ApiError> {
-    let is_true = |value: Option<&str>| value.is_some_and(|value| value.trim().eq_ignore_ascii_case("true"));
+    let is_true = |value: Option<&str>| value.is_some_and(model::is_true);
     let is_turned_off =
         is_true(before(topic::REMOTE_STORAGE_ENABLE)) && !is_true(after(topic::REMOTE_STORAGE_ENABLE));
     if !is_turned_off || is_true(after(topic::REMOTE_LOG_DELETE_ON_DISABLE)) {

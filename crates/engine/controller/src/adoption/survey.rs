@@ -198,11 +198,10 @@ fn obstacles_in(image: &MetadataImage, node: &FormerKafkaNode) -> Vec<String> {
     obstacles
 }
 
-/// Returns the names of the topics with tiered storage. Kafka stores a boolean as it was typed, and ignores case and blanks.
+/// Returns the names of the topics with tiered storage.
 pub(crate) fn tiered_topics(image: &MetadataImage) -> Vec<&str> {
-    let is_true = |value: &str| value.trim().eq_ignore_ascii_case("true");
     let tiered = image.config_resources().filter(|(resource, config)| {
-        resource.kind == ConfigResourceKind::Topic && config.get(REMOTE_STORAGE).is_some_and(is_true)
+        resource.kind == ConfigResourceKind::Topic && config.get(REMOTE_STORAGE).is_some_and(model::is_true)
     });
     tiered.map(|(resource, _)| &*resource.name).collect()
 }

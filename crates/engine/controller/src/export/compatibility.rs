@@ -49,8 +49,8 @@ impl Compatibility {
         match ConfigResourceKind::from_id(config.resource_type) {
             // Kafka cannot read our remote segments, and refuses to alter a topic that has an unknown setting.
             Some(ConfigResourceKind::Topic) => {
-                let is_tiered = *config.name == *REMOTE_STORAGE
-                    && config.value.as_deref().is_some_and(|value| value.trim().eq_ignore_ascii_case("true"));
+                let is_tiered =
+                    *config.name == *REMOTE_STORAGE && config.value.as_deref().is_some_and(model::is_true);
                 !is_tiered && !["ottla.", "confluent."].iter().any(|prefix| config.name.starts_with(prefix))
             }
             // Node states, mirrors, tables, roles and tenants are stored under such names.

@@ -94,7 +94,7 @@ impl Settings {
         Self {
             own: own.map(|config| (config.name.to_string(), json!(config.value.as_deref()))).collect(),
             is_compacted: value("cleanup.policy").is_some_and(|policy| policy.contains("compact")),
-            is_tiered: value("remote.storage.enable").is_some_and(|value| value.eq_ignore_ascii_case("true")),
+            is_tiered: value("remote.storage.enable").is_some_and(model::is_true),
         }
     }
 }

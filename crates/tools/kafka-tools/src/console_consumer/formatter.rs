@@ -84,7 +84,7 @@ impl Columns {
     fn new(properties: &Properties) -> Self {
         let get = |key: &str| properties.get(key);
         let is_shown = |column: &&&str| match get(&format!("print.{column}")) {
-            Some(value) => value.trim().eq_ignore_ascii_case("true"),
+            Some(value) => model::is_true(value),
             None => **column == "value",
         };
         let bytes = |key, default: &str| get(key).unwrap_or(default).as_bytes().to_vec();

@@ -35,7 +35,7 @@ fn kafka_exception(message: impl Into<String>) -> Throwable {
 impl LineReader {
     /// Creates a reader. `get` looks up its properties.
     pub(super) fn new<'a>(get: impl Fn(&str) -> Option<&'a str>) -> Result<Self, Throwable> {
-        let is_true = |key| get(key).is_some_and(|value| value.trim().eq_ignore_ascii_case("true"));
+        let is_true = |key| get(key).is_some_and(model::is_true);
         let text = |key, default| get(key).unwrap_or(default);
         let separators = [
             ("headers.delimiter", text("headers.delimiter", "\t")),

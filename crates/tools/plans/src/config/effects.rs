@@ -96,7 +96,7 @@ fn abridged(mut sentences: Vec<String>) -> Vec<String> {
 }
 
 fn is_true(value: Option<&str>) -> bool {
-    value.is_some_and(|value| value.trim().eq_ignore_ascii_case("true"))
+    value.is_some_and(model::is_true)
 }
 
 impl Change {
