@@ -111,7 +111,9 @@ class History:
             producer.produce(log.topic, value, key, log.partition, on_delivery=delivered)
 
     def write_internal_topics(self) -> None:
-        log, offset = Log("plain", self.rng.randrange(self.partitions)), next(self.numbers)
+        log = Log("plain", self.rng.randrange(self.partitions))
+        # A restore moves back a group that is ahead of its log, which may lose its last batch in a trial.
+        offset = max(self.ledger.records[log]) + 1 - RECORDS_PER_STEP
         self.ledger.group_offsets[log.partition] = offset
         for partition in range(self.partitions):
             key = coordinator_key(partition, self.partitions)
