@@ -3,6 +3,7 @@
 mod consumer_random;
 mod dormant;
 mod happy_path;
+mod jumps;
 mod large;
 mod large_consumer;
 mod random;

@@ -2,6 +2,7 @@
 
 mod collecting;
 mod deferred;
+mod fencing;
 mod random;
 mod records;
 mod script;

@@ -300,3 +300,19 @@ fn a_replica_that_has_left_a_failed_directory_returns_to_a_healthy_one() {
         assert_eq!(partition.followed_leader(), Some((BrokerId(2), LeaderEpoch(0))));
     }
 }
+
+#[test]
+fn an_only_replica_does_not_start_empty_while_its_log_may_be_in_an_offline_directory() {
+    let config = LogConfig::default();
+    let (_, image) = broker_with_a_record(&SimFs::new(), &config);
+    for is_offline in [false, true] {
+        let logs = log_manager_of(&SimFs::new(), &["/a", "/b"]);
+        if is_offline {
+            logs.dirs()[0].take_offline(&std::io::Error::other("the disk fails"));
+        }
+        let replicas = ReplicaManager::new(host(logs, &config));
+        replicas.load(&image);
+        let opened = replicas.topic("t").unwrap().partition(0).unwrap().open_local(NOW);
+        assert_eq!(opened.is_err(), is_offline);
+    }
+}
