@@ -12,13 +12,10 @@ ALARMING = re.compile(
     r'"level":"ERROR"|panic|damage|corrupt|quarantin|stray|set aside|is a copy|copied log|restored (log|metadata|cluster)|lost its journal'
     r"|missing records|is missing|lacks committed|unclean (leader )?election|discarding|failed to (load|parse|open|recover|decode)"
 )
-# A replica outside the ISR also logs this if its uncommitted records begin in a sealed segment, which is common with segments this small.
-PRECAUTION = "lost records for which compaction had removed earlier ones"
 
 
 def check_logs(cluster: MixedCluster) -> None:
-    logged = [f"node {node + 1}: {line}" for node in cluster.nodes for line in cluster.server_log(node).splitlines()]
-    lines = [line for line in logged if ALARMING.search(line) and PRECAUTION not in line]
+    lines = [f"node {node + 1}: {line}" for node in cluster.nodes for line in cluster.server_log(node).splitlines() if ALARMING.search(line)]
     assert not lines, f"{len(lines)} alarming log lines:\n" + "\n".join(lines[:20])
 
 
